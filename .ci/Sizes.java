@@ -1,4 +1,5 @@
 import com.sun.source.tree.AnnotationTree;
+import com.sun.source.tree.ClassTree;
 import com.sun.source.tree.CompilationUnitTree;
 import com.sun.source.tree.ExpressionTree;
 import com.sun.source.tree.LineMap;
@@ -21,7 +22,8 @@ import javax.tools.ToolProvider;
 
 /**
  * Size check that the build runs from source. It fails the build for methods and parameter lists that are too long, and prints a
- * warning for long files. Record components do not count as parameters.
+ * warning for long files. A record's constructors may have any number of parameters, because a released record that
+ * gains a component must keep its old constructor.
  */
 final class Sizes extends TreeScanner<Void, Void> {
     private static final int MAX_FILE_LINES = 600;
@@ -36,6 +38,7 @@ final class Sizes extends TreeScanner<Void, Void> {
     private final SourcePositions positions;
     private final LineMap lines;
     private int violations;
+    private boolean isInRecord;
 
     private Sizes(CompilationUnitTree file, SourcePositions positions) {
         this.file = file;
@@ -72,18 +75,25 @@ final class Sizes extends TreeScanner<Void, Void> {
     }
 
     @Override
+    public Void visitClass(ClassTree type, Void unused) {
+        boolean wasInRecord = isInRecord;
+        isInRecord = type.getKind() == Tree.Kind.RECORD;
+        super.visitClass(type, unused);
+        isInRecord = wasInRecord;
+        return null;
+    }
+
+    @Override
     public Void visitMethod(MethodTree method, Void unused) {
         if (method.getBody() != null) {
             long first = lines.getLineNumber(positions.getStartPosition(file, method.getBody()));
             long last = lines.getLineNumber(positions.getEndPosition(file, method.getBody()) - 1);
             checkLimit(method, "lines in a method", last - first + 1, MAX_METHOD_LINES);
         }
-        if (method.getModifiers().getAnnotations().stream().noneMatch(each -> isNamed(each, "Override"))) {
-            long start = positions.getStartPosition(file, method);
-            long count = method.getParameters().stream()
-                    .filter(each -> positions.getStartPosition(file, each) >= start) // Skips record components.
-                    .count();
-            checkLimit(method, "parameters", count, MAX_PARAMETERS);
+        boolean isRecordConstructor = isInRecord && method.getName().contentEquals("<init>");
+        if (!isRecordConstructor
+                && method.getModifiers().getAnnotations().stream().noneMatch(each -> isNamed(each, "Override"))) {
+            checkLimit(method, "parameters", method.getParameters().size(), MAX_PARAMETERS);
         }
         return super.visitMethod(method, unused);
     }
