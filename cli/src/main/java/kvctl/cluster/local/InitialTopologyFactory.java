@@ -57,20 +57,9 @@ public final class InitialTopologyFactory {
         String zone = listed == null || listed.settings().zone().isEmpty()
                 ? node.zone()
                 : listed.settings().zone();
-        return withZone(
-                topology.node(Math.min(node.nodeId(), topology.nodes().size())).settings(), zone);
-    }
-
-    /** Returns a copy of the settings with another zone, or with none if that is empty. */
-    public static Topology.Settings withZone(Topology.Settings settings, String zone) {
-        return new Topology.Settings(
-                settings.heapBytes(),
-                settings.snapshotEntries(),
-                settings.snapshotBytes(),
-                settings.heartbeatMs(),
-                settings.electionMs(),
-                settings.faults(),
-                zone);
+        return topology.node(Math.min(node.nodeId(), topology.nodes().size()))
+                .settings()
+                .withZone(zone);
     }
 
     private Topology buildTopology(Topology original, List<Integer> controller, List<Topology.Group> groups) {

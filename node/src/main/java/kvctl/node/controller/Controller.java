@@ -317,21 +317,22 @@ public final class Controller implements StateMachine {
     }
 
     /**
-     * Replaces a request for a {@link Change.Spread} by one that lists the resulting nodes of each group, if some nodes
-     * share a failure domain. Any other request is returned unchanged. The leader does this before it proposes a
+     * Replaces a request for a {@link Change.Spread} by one that lists the resulting nodes of each group, if the nodes
+     * have several hosts or share a zone. Any other request is returned unchanged. The leader does this before it proposes a
      * request, because the domains are not part of the replicated state.
      *
      * @param nodes the current nodes, with the addresses and zones that the leader knows
      */
     public Request.Reconfigure resolveSpread(Request.Reconfigure request, List<ShardMap.Node> nodes) {
         FailureDomains domains = FailureDomains.of(nodes);
-        if (!(request.change() instanceof Change.Spread spread) || !domains.isAnyShared()) {
+        if (!(request.change() instanceof Change.Spread spread)
+                || FailureDomains.isOnOneHost(nodes) && !domains.isAnyShared()) {
             return request;
         }
         try {
             Change place =
                     new Change.Place(new ReplicaPlacementPlanner(shardMap(), initialMap.nodes(), desiredMembership())
-                            .spreadReplicas(spread.without(), domains));
+                            .spreadOverDomains(spread.without(), domains));
             return new Request.Reconfigure(
                     request.idMs(), request.idRandom(), request.expectedNumber(), request.planOnly(), place);
         } catch (InvalidChangeException e) {

@@ -56,7 +56,8 @@ final class ReplicaPlacementPlanner {
             return placeReplicas(place.groups(), index);
         } else if (change instanceof Change.Spread spread) {
             // Replicas of any release must apply the entry alike, and their topologies may have different zones.
-            return placeReplicas(spreadReplicas(spread.without(), FailureDomains.ofSeparateNodes(map.nodes())), index);
+            return placeReplicas(
+                    spreadReplicas(map.groups(), spread.without(), FailureDomains.ofSeparateNodes(map.nodes())), index);
         } else if (change instanceof Change.AddNode add) {
             return addNode(add);
         }
@@ -94,8 +95,19 @@ final class ReplicaPlacementPlanner {
         return sorted.equals(current) ? membership : membership.withAssignment(group, sorted, index);
     }
 
-    /** Returns the nodes that each group has after a {@link Change.Spread} over the given domains. */
-    List<Change.Placed> spreadReplicas(List<Integer> excluded, FailureDomains domains) throws InvalidChangeException {
+    /**
+     * Returns the nodes that each group has after a {@link Change.Spread} over the given domains. The controller has
+     * almost no load, so it does not count: a node with fewer data groups instead of it might find none to lead.
+     */
+    List<Change.Placed> spreadOverDomains(List<Integer> excluded, FailureDomains domains)
+            throws InvalidChangeException {
+        List<Change.Placed> placed = new ArrayList<>(spreadReplicas(map.dataGroups(), excluded, domains));
+        placed.addAll(spreadReplicas(List.of(map.group(ShardMap.CONTROLLER)), excluded, domains));
+        return placed;
+    }
+
+    private List<Change.Placed> spreadReplicas(
+            List<ShardMap.Group> groups, List<Integer> excluded, FailureDomains domains) throws InvalidChangeException {
         for (int nodeId : excluded) {
             requireNode(nodeId);
         }
@@ -105,11 +117,10 @@ final class ReplicaPlacementPlanner {
                 .toList();
         InvalidChangeException.throwUnless(!nodeIds.isEmpty(), "At least one node must remain.");
         SortedMap<Integer, List<Integer>> current = new TreeMap<>();
-        map.groups()
-                .forEach(group -> current.put(
-                        group.groupId(), membership.assignmentOf(group).nodeIds()));
+        groups.forEach(group ->
+                current.put(group.groupId(), membership.assignmentOf(group).nodeIds()));
         SortedMap<Integer, List<Integer>> balanced = ReplicaBalancer.balance(current, nodeIds, domains);
-        return map.groups().stream()
+        return groups.stream()
                 .map(group -> new Change.Placed(group.name(), balanced.get(group.groupId())))
                 .toList();
     }

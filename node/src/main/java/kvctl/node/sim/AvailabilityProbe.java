@@ -16,16 +16,24 @@ final class AvailabilityProbe {
     /** The number of disk operations for which a write may have to wait if it meets a leadership transfer. */
     private static final int DISK_WAITS_PER_TRANSFER = 14;
 
+    /**
+     * The time for which the fault that precedes the probe may still delay writes: a leader keeps entries for a lost
+     * follower until its maximum election timeout has passed. No automatic action starts that early.
+     */
+    private static final int GRACE_MS = 5 * ClusterRunParameters.ELECTION_TIMEOUT_MS / 2;
+
     private static final int MAX_KEY_TRIALS = 200;
 
     private final SimKvCluster cluster;
     private final SimKvCluster.Client client;
     private final long limitUs;
+    private final long checkFromUs;
     private boolean isStopped;
 
     /** Starts to write, and allows for disks that need the given time for each operation. */
     AvailabilityProbe(SimKvCluster cluster, int diskWaitMs) {
         this.cluster = cluster;
+        this.checkFromUs = cluster.simulation().nowUs() + 1000L * GRACE_MS;
         this.client = cluster.newClient();
         this.limitUs = 1000L * (ClusterRunParameters.ELECTION_TIMEOUT_MS + DISK_WAITS_PER_TRANSFER * diskWaitMs);
         ShardMap map = cluster.shardMap();
@@ -56,7 +64,7 @@ final class AvailabilityProbe {
                         failure == null ? "succeeded only" : "failed",
                         tookUs / 1000,
                         cluster);
-                write(groupName, key, failure == null);
+                write(groupName, key, failure == null && cluster.simulation().nowUs() >= checkFromUs);
             });
         });
     }

@@ -140,15 +140,7 @@ public record ClusterRunParameters(
         int zoneCount = 2 + random.nextInt(4);
         List<Topology.Node> nodeEntries = new ArrayList<>();
         for (Topology.Node node : plain.nodes()) {
-            Topology.Settings usual = node.settings();
-            Topology.Settings settings = new Topology.Settings(
-                    usual.heapBytes(),
-                    usual.snapshotEntries(),
-                    usual.snapshotBytes(),
-                    usual.heartbeatMs(),
-                    usual.electionMs(),
-                    usual.faults(),
-                    "z" + random.nextInt(zoneCount));
+            Topology.Settings settings = node.settings().withZone("z" + random.nextInt(zoneCount));
             nodeEntries.add(new Topology.Node(node.id(), node.name(), node.host(), node.port(), settings));
         }
         return new Topology(

@@ -20,10 +20,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class PlacementChecker {
     static final int POLL_INTERVAL_MS = 50;
-    static final int REPLACE_AFTER_MS = 8 * POLL_INTERVAL_MS;
+    static final int REPLACE_AFTER_MS = 12 * POLL_INTERVAL_MS;
 
     /** This exceeds the time for which a node is left alone after it has started. */
-    private static final int QUIET_MS = 14 * POLL_INTERVAL_MS;
+    private static final int QUIET_MS = 16 * POLL_INTERVAL_MS;
 
     private static final int TIMEOUT_MS = 20_000;
     private static final int SLOW_SYNC_MS = 55;

@@ -283,7 +283,8 @@ public record Topology(
             return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, true, zone);
         }
 
-        Settings withZone(String newZone) {
+        /** Returns a copy with another zone, or with none if it is empty. */
+        public Settings withZone(String newZone) {
             return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, faults, newZone);
         }
 

@@ -169,6 +169,18 @@ class PlacementScenarioTest {
                         server -> server.core().shardMap().nodes().get(6).zone().equals("east"));
     }
 
+    @Test
+    void everyNodeLeadsAGroupAfterTheClusterHasGrown() {
+        String groups = IntStream.rangeClosed(1, 12)
+                .mapToObj(id -> "g" + id + ": [n1, n2, n3]")
+                .collect(Collectors.joining(", ", "shards: 12\ngroups: {", "}"));
+        start(groups, 12, id -> "host: db" + id);
+
+        cluster.reconfigure(new Change.Spread(List.of()), MINUTE_MS);
+
+        await("one leadership on each node", this::areLeadersEven);
+    }
+
     /** Prints the figures for the manual's table on large clusters. */
     @Tag("slow")
     @ParameterizedTest

@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
-import kvctl.cluster.local.InitialTopologyFactory;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BuildInfo;
 import kvctl.text.ExitCode;
@@ -163,7 +162,7 @@ final class KubernetesExporter {
         String name = resourceName(source);
         Topology.Node first = source.nodes().get(0);
         // The scheduler decides where a pod runs, so the zones of the source do not apply.
-        Topology.Settings settings = InitialTopologyFactory.withZone(first.settings(), "");
+        Topology.Settings settings = first.settings().withZone("");
         Topology pods = DeploymentBundle.toDeploymentTopology(source, node -> {
             String pod = name + "-" + (node.id() - 1);
             return new Topology.Node(
