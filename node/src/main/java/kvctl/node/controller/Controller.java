@@ -321,12 +321,20 @@ public final class Controller implements StateMachine {
      * have several hosts or share a zone. Any other request is returned unchanged. The leader does this before it proposes a
      * request, because the domains are not part of the replicated state.
      *
-     * @param nodes the current nodes, with the addresses and zones that the leader knows
+     * @param knownNodes the addresses and zones that the leader knows, from a map that may be older or newer
      */
-    public Request.Reconfigure resolveSpread(Request.Reconfigure request, List<ShardMap.Node> nodes) {
+    public Request.Reconfigure resolveSpread(Request.Reconfigure request, List<ShardMap.Node> knownNodes) {
+        if (!(request.change() instanceof Change.Spread spread)) {
+            return request;
+        }
+        List<ShardMap.Node> nodes = shardMap().nodes().stream()
+                .map(node -> knownNodes.stream()
+                        .filter(known -> known.nodeId() == node.nodeId())
+                        .findFirst()
+                        .orElse(node))
+                .toList();
         FailureDomains domains = FailureDomains.of(nodes);
-        if (!(request.change() instanceof Change.Spread spread)
-                || FailureDomains.isOnOneHost(nodes) && !domains.isAnyShared()) {
+        if (FailureDomains.isOnOneHost(nodes) && !domains.isAnyShared()) {
             return request;
         }
         try {

@@ -3,7 +3,9 @@ package kvctl.node.controller;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import kvctl.node.topology.FailureDomains;
@@ -49,8 +51,8 @@ final class ReplicaBalancer {
         current.forEach((groupId, hosts) -> balancer.addReplicasUpTo(
                 balancer.groups.get(groupId), Math.min(nodeIds.size(), Math.max(MIN_REPLICAS, hosts.size()))));
         balancer.groups.values().forEach(balancer::spreadOverDomains);
-        while (balancer.rebalanceOneReplica()) {
-            // Each iteration moves one replica to a less loaded node.
+        while (balancer.evenOutNodes()) {
+            // The moves of one pass may have made others possible.
         }
         balancer.groups.values().forEach(Collections::sort);
         return balancer.groups;
@@ -80,17 +82,30 @@ final class ReplicaBalancer {
     }
 
     /**
-     * Moves one replica to a node that has at least two replicas fewer than the source node. Returns false if no such
-     * move is possible.
+     * Moves replicas one by one to the least loaded node that can take one, and returns whether any has moved. A node
+     * that can take none is skipped for the rest of the pass, because the search would take seconds in a large cluster.
      */
-    private boolean rebalanceOneReplica() {
-        List<Integer> byLoad = new ArrayList<>(load.keySet());
-        byLoad.sort(Comparator.comparing(load::get));
-        for (int to : byLoad) {
-            for (int i = byLoad.size() - 1; load.get(byLoad.get(i)) - load.get(to) > 1; i--) {
-                if (tryMoveReplica(byLoad.get(i), to)) {
-                    return true;
-                }
+    private boolean evenOutNodes() {
+        Set<Integer> takers = new HashSet<>(load.keySet());
+        boolean hasMoved = false;
+        while (!takers.isEmpty()) {
+            List<Integer> byLoad = new ArrayList<>(load.keySet());
+            byLoad.sort(Comparator.comparing(load::get));
+            int to = byLoad.stream().filter(takers::contains).findFirst().orElseThrow();
+            if (tryMoveFromBusierNode(byLoad, to)) {
+                hasMoved = true;
+            } else {
+                takers.remove(to);
+            }
+        }
+        return hasMoved;
+    }
+
+    /** Moves a replica from the busiest possible node that has at least two more than the target. */
+    private boolean tryMoveFromBusierNode(List<Integer> byLoad, int to) {
+        for (int i = byLoad.size() - 1; load.get(byLoad.get(i)) - load.get(to) > 1; i--) {
+            if (tryMoveReplica(byLoad.get(i), to)) {
+                return true;
             }
         }
         return false;

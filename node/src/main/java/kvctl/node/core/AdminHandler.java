@@ -138,8 +138,8 @@ final class AdminHandler {
             rejection = checkNodeFitsTopology(add, controller);
         }
         Request.Reconfigure resolved =
-                controller.resolveSpread(change, groups.latestMap().nodes());
-        if (isLeader && rejection == null && !resolved.equals(change) && countUnappliedEntries(controller) > 0) {
+                isLeader ? controller.resolveSpread(change, groups.latestMap().nodes()) : change;
+        if (rejection == null && !resolved.equals(change) && countUnappliedEntries(controller) > 0) {
             rejection = groups.tooBusyRejection(ShardMap.CONTROLLER); // These entries could outdate the placement.
         }
         if (rejection != null) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import kvctl.protocol.Change;
+import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.Members.Member;
@@ -15,6 +16,22 @@ class ReplicaPlacementPlannerTest {
     private static final int G1 = 1;
 
     private final ControllerFixture fixture = new ControllerFixture(8, 2);
+
+    /** A node's shard map can be older or newer than its replica of the controller. */
+    @Test
+    void spreadIsResolvedEvenIfTheKnownNodesDifferFromTheControllers() {
+        List<ShardMap.Node> known = List.of(
+                new ShardMap.Node(1, "n1", "db1", 7101),
+                new ShardMap.Node(2, "n2", "db2", 7101),
+                new ShardMap.Node(99, "n99", "db99", 7101));
+        Request.Reconfigure spread = new Request.Reconfigure(1, 1, 0, true, new Change.Spread(List.of()));
+        Controller controller = new ControllerFixture(4, 2).controller();
+
+        Request.Reconfigure resolved = controller.resolveSpread(spread, known);
+
+        assertThat(resolved.change()).isInstanceOf(Change.Place.class);
+        assertThat(controller.dryRun(resolved)).isInstanceOf(Response.Reconfigured.class);
+    }
 
     private static Change newPlacementChange(String group, Integer... nodeIds) {
         return new Change.Place(List.of(new Change.Placed(group, List.of(nodeIds))));
