@@ -15,6 +15,10 @@ import org.jspecify.annotations.Nullable;
 public final class CertificateChains {
     private CertificateChains() {}
 
+    static long expiryMs(X509Certificate certificate) {
+        return certificate.getNotAfter().toInstant().toEpochMilli();
+    }
+
     /** Reads the chain in a file. Duplicates and certificates that are not part of the chain are left out. */
     static List<X509Certificate> read(Path file) throws IOException {
         List<X509Certificate> all = PemFile.read(file).certificates();
@@ -64,7 +68,7 @@ public final class CertificateChains {
             X509Certificate issuer = null;
             for (X509Certificate each : candidates) {
                 boolean expiresLater =
-                        issuer == null || Tls.certificateExpiryMs(each) > Tls.certificateExpiryMs(issuer);
+                        issuer == null || expiryMs(each) > expiryMs(issuer);
                 if (expiresLater && !extended.contains(each) && isSignedBy(last(extended), each)) {
                     issuer = each;
                 }

@@ -150,10 +150,10 @@ public final class CertificateGenerator {
         List<X509Certificate> signingChain = readSigningChain();
         List<Long> times = new ArrayList<>();
         times.add(
-                signingChain.stream().mapToLong(Tls::certificateExpiryMs).min().orElseThrow());
+                signingChain.stream().mapToLong(CertificateChains::expiryMs).min().orElseThrow());
         readCaCertificates().stream()
                 .filter(each -> !signingChain.contains(each))
-                .forEach(each -> times.add(Tls.certificateExpiryMs(each)));
+                .forEach(each -> times.add(CertificateChains.expiryMs(each)));
         return times;
     }
 

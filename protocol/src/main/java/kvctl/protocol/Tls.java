@@ -103,21 +103,17 @@ public final class Tls {
     private static Ends computeCertificateExpiry(List<X509Certificate> chain, List<X509Certificate> authorities) {
         long chainExpiryMs = Long.MAX_VALUE;
         for (X509Certificate each : chain) {
-            chainExpiryMs = Math.min(chainExpiryMs, certificateExpiryMs(each));
+            chainExpiryMs = Math.min(chainExpiryMs, CertificateChains.expiryMs(each));
         }
         X500Principal issuer = chain.get(chain.size() - 1).getIssuerX500Principal();
         long issuerExpiryMs = 0;
         long latestCaExpiryMs = 0;
         for (X509Certificate each : authorities) {
-            latestCaExpiryMs = Math.max(latestCaExpiryMs, certificateExpiryMs(each));
+            latestCaExpiryMs = Math.max(latestCaExpiryMs, CertificateChains.expiryMs(each));
             issuerExpiryMs = Math.max(
-                    issuerExpiryMs, each.getSubjectX500Principal().equals(issuer) ? certificateExpiryMs(each) : 0);
+                    issuerExpiryMs, each.getSubjectX500Principal().equals(issuer) ? CertificateChains.expiryMs(each) : 0);
         }
         return new Ends(chainExpiryMs, issuerExpiryMs == 0 ? latestCaExpiryMs : issuerExpiryMs);
-    }
-
-    static long certificateExpiryMs(X509Certificate certificate) {
-        return certificate.getNotAfter().toInstant().toEpochMilli();
     }
 
     /**

@@ -40,6 +40,8 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     /** The start of a request's body: the frame type, the correlation id and the time limit. */
     private static final int MAX_REQUEST_PREFIX_BYTES = 1 + 10 + 10;
 
+    private static final long MAX_REQUEST_TIMEOUT_MS = 3_600_000;
+
     private final long helloTimeoutMs;
     private ChannelHandlerContext ctx;
     private ConnectionAccount account;
@@ -240,7 +242,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
                 isLarge && in.getByte(in.readerIndex() + FrameCodec.HEADER_BYTES) == FrameCodec.KIND_REQUEST;
         BytesReader prefix = isLargeRequest ? peekRequestPrefix() : null;
         long correlationId = prefix == null ? 0 : prefix.varint();
-        long timeLeftMs = prefix == null ? MemoryPool.NO_TIMEOUT : InboundConnection.limitTimeoutMs(prefix.varint());
+        long timeLeftMs = prefix == null ? MemoryPool.NO_TIMEOUT : limitTimeoutMs(prefix.varint());
         int bytes = FramePools.FRAME_OVERHEAD_BYTES + length;
         long startMs = MonotonicClock.nowMs();
         Consumer<MemoryReservation> onGranted = granted -> {
@@ -257,6 +259,11 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
         };
         pause();
         pools.poolFor(bytes).enqueue(bytes, timeLeftMs, ctx.executor(), onGranted, onRejected);
+    }
+
+    /** Returns the time limit that the node applies to a request that states {@code timeLeftMs}. */
+    static long limitTimeoutMs(long timeLeftMs) {
+        return Math.max(0, Math.min(timeLeftMs, MAX_REQUEST_TIMEOUT_MS));
     }
 
     private BytesReader peekRequestPrefix() {

@@ -1,6 +1,8 @@
 package kvctl.node.net;
 
 import io.netty.channel.EventLoop;
+import io.netty.channel.ChannelPipeline;
+import java.util.Set;
 import java.util.function.IntPredicate;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.core.NodeCore;
@@ -16,7 +18,8 @@ public record Gateway(
         LeaderLocator leaders,
         GatewayMemoryLimiter memory,
         ConnectionRegistry connections,
-        NodeStatusProvider monitor) {
+        NodeStatusProvider monitor)
+        implements GatewayService {
     /**
      * Creates the gateway of a node.
      *
@@ -40,11 +43,23 @@ public record Gateway(
                 new NodeStatusProvider(server, eventLoop));
     }
 
-    /**
-     * Closes all HTTP and RESP connections. Clients with requests still in flight are first told that the outcome is
-     * unknown.
-     */
-    void close() {
+    @Override
+    public void addSharedHandlers(ChannelPipeline pipeline) {
+        pipeline.addLast(new GatewayConnection(connections, memory), new ChunkedWriter());
+    }
+
+    @Override
+    public Set<? extends Connection> openConnections() {
+        return connections.connections();
+    }
+
+    @Override
+    public void drain(long timeoutMs) {
+        connections.drain(timeoutMs);
+    }
+
+    @Override
+    public void close() {
         clients.close();
         connections.close();
     }

@@ -23,7 +23,7 @@ import kvctl.node.loop.MonotonicClock;
  * <p>When no input has arrived for a long time, it fires an {@link IdleStateEvent} and leaves the decision to the
  * protocol handler. An idle connection has no timer: the server calls {@link #checkTimeouts} for all of them.
  */
-final class GatewayConnection extends ChannelDuplexHandler {
+final class GatewayConnection extends ChannelDuplexHandler implements GatewayService.Connection {
     /**
      * The delay between a client's last request and its end of input that still counts as a half-close, after which
      * the client still expects responses. A client that closes later, without having received a response, is assumed to
@@ -89,7 +89,8 @@ final class GatewayConnection extends ChannelDuplexHandler {
         registry.connections().remove(this);
     }
 
-    Channel channel() {
+    @Override
+    public Channel channel() {
         return ctx.channel();
     }
 
@@ -214,8 +215,8 @@ final class GatewayConnection extends ChannelDuplexHandler {
         }
     }
 
-    /** Returns for how long writes have been pending without progress. Call it periodically to detect partial writes. */
-    long writeStallMs(long nowMs) {
+    @Override
+    public long writeStallMs(long nowMs) {
         ChannelOutboundBuffer buffer =
                 pendingWrites == 0 ? null : ctx.channel().unsafe().outboundBuffer();
         if (buffer == null) {
@@ -229,13 +230,8 @@ final class GatewayConnection extends ChannelDuplexHandler {
         return nowMs - lastProgressMs;
     }
 
-    /**
-     * Closes the connection if its client does not read, or notifies the protocol handler if the client sends nothing.
-     *
-     * @param idleTimeoutMs how long the client may send nothing before the protocol handler is notified
-     * @param writeStallTimeoutMs the longest time that writes may make no progress before the connection is closed
-     */
-    void checkTimeouts(long nowMs, long idleTimeoutMs, long writeStallTimeoutMs) {
+    @Override
+    public void checkTimeouts(long nowMs, long idleTimeoutMs, long writeStallTimeoutMs) {
         if (writeStallMs(nowMs) > writeStallTimeoutMs) {
             TlsEnforcer.closeImmediately(ctx.channel());
         } else if (nowMs - lastReadMs >= idleTimeoutMs) {

@@ -40,8 +40,6 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     private static final String TOO_MANY_REQUESTS_MESSAGE =
             "More than " + MAX_IN_FLIGHT + " requests are waiting on this connection.";
 
-    private static final long MAX_REQUEST_TIMEOUT_MS = 3_600_000;
-
     private final Server server;
     private final AtomicInteger inFlight = new AtomicInteger();
     private final OutboundQueue out;
@@ -209,7 +207,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
             handleHealthOrBackupRequest(requestFrame.correlationId(), hostRequest);
             return;
         }
-        long timeoutMs = limitTimeoutMs(requestFrame.timeLeftMs()) - decoder.waitedMs();
+        long timeoutMs = FrameDecoder.limitTimeoutMs(requestFrame.timeLeftMs()) - decoder.waitedMs();
         ClientFaultFilter.ReceivedRequest received = new ClientFaultFilter.ReceivedRequest(
                 requestFrame, MonotonicClock.nowMs() + timeoutMs, decoder.reservedBytes());
         if (faultFilter == null) {
@@ -296,10 +294,6 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         BytesWriter bytes = new BytesWriter();
         FrameCodec.write(bytes, frame);
         return bytes.toBytes();
-    }
-
-    static long limitTimeoutMs(long timeLeftMs) {
-        return Math.max(0, Math.min(timeLeftMs, MAX_REQUEST_TIMEOUT_MS));
     }
 
     @Override

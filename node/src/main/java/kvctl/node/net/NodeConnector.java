@@ -43,7 +43,7 @@ final class NodeConnector implements ConnectionRace.Connector {
             Consumer<Throwable> onFailure) {
         this.bootstrap = bootstrap
                 .group(eventLoop)
-                .option(ChannelOption.ALLOCATOR, Server.ALLOCATOR)
+                .option(ChannelOption.ALLOCATOR, NettyBuffers.ALLOCATOR)
                 .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MS)
                 .option(ChannelOption.TCP_NODELAY, true);
         this.eventLoop = eventLoop;

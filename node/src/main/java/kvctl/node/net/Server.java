@@ -1,8 +1,6 @@
 package kvctl.node.net;
 
 import io.netty.bootstrap.ServerBootstrap;
-import io.netty.buffer.ByteBufAllocator;
-import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFactory;
@@ -77,13 +75,6 @@ public final class Server {
 
     private static final int MIN_BACKLOG = 256;
 
-    /**
-     * The buffer allocator for all connections. It is deliberately the pooled allocator, because Netty's default, the
-     * adaptive allocator, has been reported to keep growing. It uses small chunks and few arenas, because only three
-     * threads of a node allocate buffers.
-     */
-    public static final ByteBufAllocator ALLOCATOR = new PooledByteBufAllocator(true, 1, 2, 8192, 7, 64, 32, false);
-
     /** The names with which the {@code kvctl} command introduces itself in a hello. */
     private static final Pattern CLI_NAME = Pattern.compile("kvctl( .*)?");
 
@@ -122,7 +113,7 @@ public final class Server {
     private IntConsumer peerConnectedListener = nodeId -> {};
     private IntConsumer peerReplyListener = nodeId -> {};
     private HostMonitor hostMonitor;
-    private @Nullable Gateway gateway;
+    private @Nullable GatewayService gateway;
     private Consumer<ChannelPipeline> httpInitializer;
     private Consumer<ChannelPipeline> respInitializer;
     private @Nullable Channel serverChannel;
@@ -211,7 +202,7 @@ public final class Server {
      * Enables HTTP and RESP with the given gateway and a pipeline initializer for each protocol. It must be called
      * before {@link #bind}; otherwise the port serves only the native protocol.
      */
-    public void setGateway(Gateway newGateway, Consumer<ChannelPipeline> http, Consumer<ChannelPipeline> resp) {
+    public void setGateway(GatewayService newGateway, Consumer<ChannelPipeline> http, Consumer<ChannelPipeline> resp) {
         gateway = newGateway;
         httpInitializer = http;
         respInitializer = resp;
@@ -232,8 +223,8 @@ public final class Server {
                 .option(ChannelOption.SO_REUSEADDR, true)
                 // All clients may connect at once, for example after a restart. The operating system caps this value.
                 .option(ChannelOption.SO_BACKLOG, Math.max(MIN_BACKLOG, limiter.maxConnections()))
-                .option(ChannelOption.ALLOCATOR, ALLOCATOR)
-                .childOption(ChannelOption.ALLOCATOR, ALLOCATOR)
+                .option(ChannelOption.ALLOCATOR, NettyBuffers.ALLOCATOR)
+                .childOption(ChannelOption.ALLOCATOR, NettyBuffers.ALLOCATOR)
                 .childOption(ChannelOption.TCP_NODELAY, true)
                 .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, CLIENT_WATER_MARKS)
                 .childHandler(new ChannelInitializer<Channel>() {
@@ -291,8 +282,8 @@ public final class Server {
         gatewayConnections().forEach(each -> each.checkTimeouts(nowMs, idleTimeoutMs(), writeStallTimeoutMs));
     }
 
-    private Set<GatewayConnection> gatewayConnections() {
-        return gateway == null ? Set.of() : gateway.connections().connections();
+    private Set<? extends GatewayService.Connection> gatewayConnections() {
+        return gateway == null ? Set.of() : gateway.openConnections();
     }
 
     /**
@@ -313,7 +304,7 @@ public final class Server {
                 slowest = each.channel();
             }
         }
-        for (GatewayConnection each : gatewayConnections()) {
+        for (GatewayService.Connection each : gatewayConnections()) {
             long stallMs = each.writeStallMs(nowMs);
             if (stallMs > longestStallMs) {
                 longestStallMs = stallMs;
@@ -346,7 +337,7 @@ public final class Server {
             pipeline.close();
             return;
         }
-        pipeline.addLast(new GatewayConnection(gateway.connections(), gateway.memory()), new ChunkedWriter());
+        gateway.addSharedHandlers(pipeline);
         initializer.accept(pipeline);
     }
 
@@ -602,7 +593,7 @@ public final class Server {
      * {@code timeoutMs}. The node must keep serving requests until then.
      */
     public void drainGatewayConnections(long timeoutMs) {
-        gateway.connections().drain(timeoutMs);
+        gateway.drain(timeoutMs);
     }
 
     /** Closes all connections. Data that has already been written is still delivered to clients that are reading. */

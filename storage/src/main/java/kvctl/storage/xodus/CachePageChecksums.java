@@ -18,7 +18,7 @@ public final class CachePageChecksums {
     public static final int CACHE_PAGE_BYTES = SizeScale.scale(4 << 10);
 
     /** The limit on the files that have checksums here. They take 4.5 MiB for 4.5 GiB of files. */
-    static final int MAX_FILES = 1024;
+    static final int MAX_FILES = OpenFileLimit.MAX_TABLE_FILES;
 
     /** The limit on further files, which keep their checksums only briefly, for the benefit of sequential reads. */
     static final int MAX_RECENT_FILES = 32;

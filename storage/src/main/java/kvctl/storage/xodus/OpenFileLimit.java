@@ -8,6 +8,12 @@ import java.nio.file.Path;
 
 /** The process's limit on open files, and the part of it that table files may use (HAZARDS D23). */
 public final class OpenFileLimit {
+    /**
+     * The limit on open table files, and on the files whose page checksums the engine keeps in memory. Opening one of
+     * the others costs little next to verifying a full page of it.
+     */
+    public static final int MAX_TABLE_FILES = 1024;
+
     private static final String PROC_LIMITS_LABEL = "Max open files";
 
     private OpenFileLimit() {}
@@ -21,12 +27,9 @@ public final class OpenFileLimit {
         return Holder.LIMIT;
     }
 
-    /**
-     * Returns the number of table files that stay open under the given limit. It never exceeds the number of files in
-     * {@link CachePageChecksums}, because opening one of the others costs little next to verifying a full page of it.
-     */
+    /** Returns the number of table files that stay open under the given limit. */
     public static int maxTableFiles(long openFileLimit) {
-        return (int) Math.min(openFileLimit / 4, CachePageChecksums.MAX_FILES);
+        return (int) Math.min(openFileLimit / 4, MAX_TABLE_FILES);
     }
 
     /** Prefers Linux's file to JMX, whose classes would slow down the start of a node and enlarge an idle one. */

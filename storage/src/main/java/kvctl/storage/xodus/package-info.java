@@ -10,7 +10,7 @@
  *   <dt>Files
  *   <dd>{@code XodusLogFiles} writes the files, and {@code VerifiedLogReader} reads them and verifies them with
  *       {@code ChecksumTrailer} and {@code CachePageChecksums}. {@code DurableLogEnd} finds the end of the log after a crash.
- *       {@code OpenFileLimit} bounds the number of open files, and {@code FreeSpaceMonitor} measures the disk.
+ *       {@code FreeSpaceMonitor} measures the disk.
  *       The crash simulation replaces {@code LogFileSystem}, and shrinks all sizes with {@code SizeScale}.
  *   <dt>Cleaner
  *   <dd>{@code XodusCleaner} uses {@code FileUtilization} to make a {@code CleaningPlan}, and runs it as a
