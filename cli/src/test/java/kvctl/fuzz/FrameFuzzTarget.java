@@ -6,7 +6,7 @@ import java.util.Arrays;
 import kvctl.node.loop.InboundMessage;
 import kvctl.node.net.FrameDecoder;
 import kvctl.node.net.FrameEncoder;
-import kvctl.node.net.PeerCodec;
+import kvctl.node.peer.PeerCodec;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;

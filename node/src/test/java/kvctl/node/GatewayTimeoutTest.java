@@ -26,7 +26,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
-import kvctl.protocol.CertificateGenerator;
+import kvctl.node.certs.CertificateGenerator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

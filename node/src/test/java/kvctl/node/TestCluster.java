@@ -26,7 +26,7 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
-import kvctl.storage.xodus.OpenFileLimit;
+import kvctl.storage.common.OpenFileLimit;
 
 /** A test fixture that runs the nodes of a cluster inside the test's JVM, on real sockets and disks. */
 final class TestCluster implements AutoCloseable {

@@ -15,12 +15,12 @@ import org.jspecify.annotations.Nullable;
 public final class CertificateChains {
     private CertificateChains() {}
 
-    static long expiryMs(X509Certificate certificate) {
+    public static long expiryMs(X509Certificate certificate) {
         return certificate.getNotAfter().toInstant().toEpochMilli();
     }
 
     /** Reads the chain in a file. Duplicates and certificates that are not part of the chain are left out. */
-    static List<X509Certificate> read(Path file) throws IOException {
+    public static List<X509Certificate> read(Path file) throws IOException {
         List<X509Certificate> all = PemFile.read(file).certificates();
         List<X509Certificate> chain = new ArrayList<>(List.of(findLeaf(all)));
         while (!isSelfIssued(last(chain))) {
@@ -37,7 +37,7 @@ public final class CertificateChains {
     }
 
     /** Returns the first certificate that is not a CA's, or else the first one that issued none of the others. */
-    static X509Certificate findLeaf(List<X509Certificate> certificates) {
+    public static X509Certificate findLeaf(List<X509Certificate> certificates) {
         X509Certificate lowestCa = null;
         for (X509Certificate each : certificates) {
             boolean isIssuer = false;
@@ -56,13 +56,13 @@ public final class CertificateChains {
      * Returns the chain extended by the intermediate CAs that it is missing and that are among {@code authorities}. The
      * other end of a connection may know only the root CA.
      */
-    static List<X509Certificate> withIntermediates(List<X509Certificate> chain, List<X509Certificate> authorities) {
+    public static List<X509Certificate> withIntermediates(List<X509Certificate> chain, List<X509Certificate> authorities) {
         return extend(
                 chain, authorities.stream().filter(each -> !isSelfIssued(each)).toList());
     }
 
     /** Returns the chain extended by its issuers among the candidates. If a CA was renewed, the latest expiry wins. */
-    static List<X509Certificate> extend(List<X509Certificate> chain, List<X509Certificate> candidates) {
+    public static List<X509Certificate> extend(List<X509Certificate> chain, List<X509Certificate> candidates) {
         List<X509Certificate> extended = new ArrayList<>(chain);
         while (!isSelfIssued(last(extended))) {
             X509Certificate issuer = null;

@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
  * encoding of the file, its byte order marks, its line endings and any text around the blocks do not matter. That also
  * holds for a file that was concatenated from files in different encodings. Immutable.
  */
-final class PemFile {
+public final class PemFile {
     /** Allows for a bundle of all public CAs, even in UTF-16. */
     private static final int MAX_FILE_BYTES = 4 << 20;
 
@@ -34,7 +34,7 @@ final class PemFile {
     private final List<Block> blocks = new ArrayList<>();
 
     /** The label of a block, such as {@code CERTIFICATE}, and the text between its first and last lines. */
-    record Block(String label, String body) {
+    public record Block(String label, String body) {
         boolean isPrivateKey() {
             return label.endsWith("PRIVATE KEY");
         }
@@ -63,7 +63,7 @@ final class PemFile {
      *
      * @throws IOException if the file is unreadable, or if one of its blocks has no last line
      */
-    static PemFile read(Path path) throws IOException {
+    public static PemFile read(Path path) throws IOException {
         PemFile file = new PemFile(path, SmallFiles.read(path, MAX_FILE_BYTES));
         String text = file.text();
         Matcher begin = BEGIN_LINE.matcher(text);
@@ -83,17 +83,17 @@ final class PemFile {
         return new String(bytes, StandardCharsets.ISO_8859_1).replace("\0", "");
     }
 
-    List<Block> privateKeys() {
+    public List<Block> privateKeys() {
         return blocks.stream().filter(Block::isPrivateKey).toList();
     }
 
     /** Returns the first private key. If there is none, returns the whole text as a block with an empty label. */
-    Block firstPrivateKey() {
+    public Block firstPrivateKey() {
         List<Block> keys = privateKeys();
         return keys.isEmpty() ? new Block("", text()) : keys.get(0);
     }
 
-    boolean endsWithCertificate() {
+    public boolean endsWithCertificate() {
         return !blocks.isEmpty() && blocks.get(blocks.size() - 1).hasCertificates();
     }
 
@@ -102,7 +102,7 @@ final class PemFile {
      *
      * @throws IOException if there is no certificate, or if one is corrupt
      */
-    List<X509Certificate> certificates() throws IOException {
+    public List<X509Certificate> certificates() throws IOException {
         List<X509Certificate> certificates = new ArrayList<>();
         try {
             if (blocks.isEmpty()) {

@@ -18,7 +18,7 @@ import java.util.Arrays;
  * Parses an unencrypted private key in PEM format and verifies that it belongs to a certificate. The key may be in
  * PKCS #8 ({@code PRIVATE KEY}), PKCS #1 ({@code RSA PRIVATE KEY}) or SEC 1 ({@code EC PRIVATE KEY}) format.
  */
-final class PrivateKeyParser {
+public final class PrivateKeyParser {
     private static final int DER_OCTET_STRING = 0x04;
     private static final int DER_SEQUENCE = 0x30;
     private static final byte[] DER_INTEGER_ZERO = {0x02, 0x01, 0x00};
@@ -31,7 +31,7 @@ final class PrivateKeyParser {
      * @param publicKey the public key of the certificate in {@code certificateFile}
      * @throws IOException if there is no such key, or if it is encrypted or does not match the certificate
      */
-    static PrivateKey parse(PemFile.Block block, Path keyFile, PublicKey publicKey, Path certificateFile)
+    public static PrivateKey parse(PemFile.Block block, Path keyFile, PublicKey publicKey, Path certificateFile)
             throws IOException {
         String label = block.label();
         if (label.startsWith("ENCRYPTED") || block.body().contains("Proc-Type: 4,ENCRYPTED")) {

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpResponseStatus;
-import kvctl.node.net.ClusterView;
+import kvctl.node.gateway.ClusterView;
 import kvctl.protocol.NodeStatus;
 
 /**

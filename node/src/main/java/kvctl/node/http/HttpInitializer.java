@@ -6,8 +6,8 @@ import io.netty.handler.codec.http.HttpDecoderConfig;
 import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.netty.handler.codec.http.HttpResponseEncoder;
 import io.netty.util.concurrent.EventExecutor;
+import kvctl.node.gateway.Gateway;
 import kvctl.node.net.ConnectionAccount;
-import kvctl.node.net.Gateway;
 
 /** Sets up the Netty pipeline of an HTTP/1.1 connection. */
 public final class HttpInitializer {

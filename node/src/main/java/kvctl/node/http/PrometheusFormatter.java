@@ -8,7 +8,7 @@ import java.util.TreeMap;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import kvctl.node.loop.NodeMetrics;
-import kvctl.node.net.HostMonitor;
+import kvctl.node.server.HostMonitor;
 import kvctl.protocol.BuildInfo;
 import kvctl.protocol.MemoryUsage;
 import kvctl.protocol.NodeStatus;

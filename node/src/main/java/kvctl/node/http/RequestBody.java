@@ -4,9 +4,9 @@ import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 import java.util.concurrent.Future;
 import java.util.function.Consumer;
+import kvctl.node.gateway.GatewayMemoryLimiter;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.node.memory.MemoryReservation;
-import kvctl.node.net.GatewayMemoryLimiter;
 import kvctl.protocol.Limits;
 
 /**

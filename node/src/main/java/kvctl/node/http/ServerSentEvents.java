@@ -12,7 +12,7 @@ import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpHeaderValues;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpVersion;
-import kvctl.node.net.ChunkedContent;
+import kvctl.node.gateway.ChunkedContent;
 import org.jspecify.annotations.Nullable;
 
 /** Writes responses in the server-sent events (SSE) format. */

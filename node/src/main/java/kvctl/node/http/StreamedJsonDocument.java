@@ -5,7 +5,7 @@ import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.util.Base64;
 import java.util.stream.IntStream;
-import kvctl.node.net.ChunkedContent;
+import kvctl.node.gateway.ChunkedContent;
 
 /**
  * A JSON document with one large string, which is escaped only while it is written, because escaping can make it six times as large.

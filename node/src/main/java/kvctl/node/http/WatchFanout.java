@@ -13,7 +13,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import kvctl.client.KvClient;
 import kvctl.client.Watch;
-import kvctl.node.net.WatchEventMemoryBudget;
+import kvctl.node.gateway.WatchEventMemoryBudget;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.WatchTarget;
 import org.jspecify.annotations.Nullable;

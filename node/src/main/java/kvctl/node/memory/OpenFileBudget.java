@@ -1,6 +1,6 @@
 package kvctl.node.memory;
 
-import kvctl.storage.xodus.OpenFileLimit;
+import kvctl.storage.common.OpenFileLimit;
 
 /**
  * Divides a process's limit on open files, so that clients cannot take the file descriptors that a node needs for its

@@ -104,7 +104,7 @@ public final class ConnectionAccount {
     }
 
     /** Releases all charges, and exempts the connection from the limits if it is still open. */
-    void close() {
+    public void close() {
         if (limiter != null) {
             limiter.tryAdjustReadBuffers(-readBufferBytes);
             if (heapBytes > 0) {

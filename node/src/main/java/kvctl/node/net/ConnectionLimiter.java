@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * A1). An admitted connection is charged to its {@link ConnectionAccount}. A full node keeps a small reserve of
  * connections for administration, in which a new one evicts the oldest. This class is confined to the event loop.
  */
-final class ConnectionLimiter {
+public final class ConnectionLimiter {
     /** The heap that an idle connection of any protocol holds. {@code ManyConnectionsTest} checks these estimates. */
     private static final int PLAIN_CONNECTION_BYTES = 3_250;
 
@@ -53,7 +53,7 @@ final class ConnectionLimiter {
      *
      * @param rejectionListener receives the reason whenever a connection is rejected or closed because of a limit
      */
-    ConnectionLimiter(
+    public ConnectionLimiter(
             String nodeName,
             MemoryBudget memory,
             OpenFileBudget files,
@@ -71,12 +71,12 @@ final class ConnectionLimiter {
         this.unauthenticated = new UnauthenticatedConnections(files.maxUnauthenticated());
     }
 
-    UnauthenticatedConnections unauthenticated() {
+    public UnauthenticatedConnections unauthenticated() {
         return unauthenticated;
     }
 
     /** Returns the limit on connections. HTTP watches, certificates and long request heads lower it. */
-    int maxConnections() {
+    public int maxConnections() {
         return maxConnections;
     }
 
@@ -84,7 +84,7 @@ final class ConnectionLimiter {
      * Opens the account of a new connection, and admits the connection at once if the node is not full. A burst of
      * clients may therefore connect first and authenticate later.
      */
-    void register(Channel channel) {
+    public void register(Channel channel) {
         ConnectionAccount account = ConnectionAccount.open(channel, this);
         if (!fits(1, connectionBytes)) {
             unauthenticated.evictOldestIfFull();
@@ -168,7 +168,7 @@ final class ConnectionLimiter {
     }
 
     /** Keeps a connection that was not admitted open until the reserve is needed for a newer one. */
-    void addToReserve(Channel channel) {
+    public void addToReserve(Channel channel) {
         if (reserved.size() >= files.maxReserved()) {
             Channel oldest = reserved.iterator().next();
             reserved.remove(oldest);

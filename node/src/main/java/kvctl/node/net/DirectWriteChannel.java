@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A direct write bypasses the pipeline, so this class must not be used with TLS. It never blocks, and its bytes are
  * never interleaved with those of a flush through the pipeline.
  */
-final class DirectWriteChannel extends NioSocketChannel {
+public final class DirectWriteChannel extends NioSocketChannel {
     /** The size limit of a direct write. Larger writes would delay the node loop, and gain little. */
     static final int MAX_DIRECT_WRITE_BYTES = 64 << 10;
 
@@ -34,7 +34,7 @@ final class DirectWriteChannel extends NioSocketChannel {
     }
 
     /** A listening socket whose accepted connections support direct writes. */
-    static final class Acceptor extends NioServerSocketChannel {
+    public static final class Acceptor extends NioServerSocketChannel {
         @Override
         protected int doReadMessages(List<Object> accepted) throws IOException {
             SocketChannel socket = javaChannel().accept();
@@ -59,7 +59,7 @@ final class DirectWriteChannel extends NioSocketChannel {
 
     private boolean isPipelineWriteIncomplete;
 
-    DirectWriteChannel() {}
+    public DirectWriteChannel() {}
 
     private DirectWriteChannel(Channel parent, SocketChannel socket) {
         super(parent, socket);

@@ -65,8 +65,8 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     private @Nullable SkippedRequest skipped;
 
     /** The user event for a request that was discarded unread, because it got no memory in time. */
-    static final class SkippedRequest {
-        final long correlationId;
+    public static final class SkippedRequest {
+        public final long correlationId;
         private final CRC32C checksum = new CRC32C();
         private final int expectedChecksum;
         private int remainingBytes;
@@ -94,30 +94,29 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /** Makes all further frames reserve memory. */
-    void reserveFramesIn(FramePools newPools) {
+    public void reserveFramesIn(FramePools newPools) {
         pools = newPools;
     }
 
     /** Returns the size of the current frame's reservation. */
-    int reservedBytes() {
+    public int reservedBytes() {
         return (int) reservation.bytes();
     }
 
     /** Returns the current frame's reservation, which the caller must then release. */
-    MemoryReservation takeReservation() {
+    public MemoryReservation takeReservation() {
         MemoryReservation taken = reservation;
         reservation = MemoryReservation.EMPTY;
         return taken;
     }
 
     /** Takes the reservation of a frame that has just been decoded if it has this size. Returns null otherwise. */
-    @Nullable
-    MemoryReservation tryTakeReservation(int bytes) {
+    public @Nullable MemoryReservation tryTakeReservation(int bytes) {
         return frame == null && reservation.bytes() == bytes ? takeReservation() : null;
     }
 
     /** Returns how long the current frame has waited for memory. */
-    long waitedMs() {
+    public long waitedMs() {
         return waitedMs;
     }
 
@@ -127,7 +126,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /** Returns the time since which the incomplete frame has held its reservation, or else {@link Long#MAX_VALUE}. */
-    long reservedSinceMs() {
+    public long reservedSinceMs() {
         return reservation.isEmpty() ? Long.MAX_VALUE : grantedAtMs;
     }
 
@@ -135,7 +134,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
      * Stops reading while the decoder is paused, or while the client does not read its responses. A frame that holds
      * memory is always read completely.
      */
-    void updateAutoRead() {
+    public void updateAutoRead() {
         ctx.channel()
                 .config()
                 .setAutoRead(
@@ -262,7 +261,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /** Returns the time limit that the node applies to a request that states {@code timeLeftMs}. */
-    static long limitTimeoutMs(long timeLeftMs) {
+    public static long limitTimeoutMs(long timeLeftMs) {
         return Math.max(0, Math.min(timeLeftMs, MAX_REQUEST_TIMEOUT_MS));
     }
 
@@ -273,11 +272,11 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /** Stops decoding after the current frame, and stops reading, until {@link #resume} is called. */
-    void pause() {
+    public void pause() {
         isPaused = true;
     }
 
-    void resume() {
+    public void resume() {
         isPaused = false;
         if (failed) {
             discardInput();
@@ -327,7 +326,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /** Frees the unfinished input, sends a failure frame with the reason and closes the connection. */
-    void fail(String reason) {
+    public void fail(String reason) {
         if (!failed) {
             discardInput();
             sendFailureAndClose(ctx.channel(), reason);

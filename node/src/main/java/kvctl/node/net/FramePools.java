@@ -6,11 +6,11 @@ import kvctl.node.memory.MemoryBudget;
  * The memory for the frames of all clients, or of all peers. Small frames have their own pool, so they never wait for
  * large ones.
  */
-record FramePools(MemoryPool small, MemoryPool large) {
+public record FramePools(MemoryPool small, MemoryPool large) {
     /** The memory that is charged for a decoded frame in addition to its length. */
-    static final int FRAME_OVERHEAD_BYTES = 200;
+    public static final int FRAME_OVERHEAD_BYTES = 200;
 
-    static FramePools of(MemoryBudget budget, MemoryBudget.Share share) {
+    public static FramePools of(MemoryBudget budget, MemoryBudget.Share share) {
         long smallBytes = budget.smallFrameBytes(share);
         return new FramePools(
                 new MemoryPool(smallBytes, budget.share(share)),
@@ -18,7 +18,7 @@ record FramePools(MemoryPool small, MemoryPool large) {
     }
 
     /** Returns the pool for a reservation of this size, which includes the overhead. */
-    MemoryPool poolFor(int bytes) {
+    public MemoryPool poolFor(int bytes) {
         return bytes <= MemoryBudget.MAX_SMALL_BYTES + FRAME_OVERHEAD_BYTES ? small : large;
     }
 }

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Memory that connections reserve before they read a request or a peer's frame (HAZARDS A1). A reservation that does
  * not fit waits in a FIFO queue. Meanwhile its connection does not read, so TCP slows the sender down. Thread-safe.
  */
-final class MemoryPool {
+public final class MemoryPool {
     static final long NO_TIMEOUT = Long.MAX_VALUE;
 
     private final long capacityBytes;
@@ -54,13 +54,13 @@ final class MemoryPool {
      *
      * @param share the share of the budget that the capacity is part of
      */
-    MemoryPool(long capacityBytes, MemoryShare share) {
+    public MemoryPool(long capacityBytes, MemoryShare share) {
         this.capacityBytes = capacityBytes;
         this.share = share;
     }
 
     /** Reserves memory if it is free and no other reservation is waiting. Returns null otherwise. */
-    synchronized @Nullable MemoryReservation tryReserveFairly(long bytes) {
+    public synchronized @Nullable MemoryReservation tryReserveFairly(long bytes) {
         return waiters.isEmpty() && fits(bytes) ? grant(bytes) : null;
     }
 
@@ -68,7 +68,7 @@ final class MemoryPool {
      * Reserves memory if it is free, even ahead of waiting reservations, and returns null otherwise. This is for a
      * caller that cannot wait.
      */
-    synchronized @Nullable MemoryReservation tryReserve(long bytes) {
+    public synchronized @Nullable MemoryReservation tryReserve(long bytes) {
         return reservedBytes + bytes <= capacityBytes ? grant(bytes) : null;
     }
 
@@ -88,7 +88,7 @@ final class MemoryPool {
      * @param timeLeftMs the time until the request's deadline, or {@link #NO_TIMEOUT}
      * @param onRejected runs once the request could no longer complete in time
      */
-    synchronized void enqueue(
+    public synchronized void enqueue(
             long bytes,
             long timeLeftMs,
             EventExecutor executor,

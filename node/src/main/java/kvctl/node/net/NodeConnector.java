@@ -18,7 +18,7 @@ import kvctl.net.HostResolver;
  * Opens one TCP connection to another node, by a {@link ConnectionRace} among the addresses of its host. Only the
  * winner gets the protocol's handlers, so the node receives a single hello. It is confined to the event loop.
  */
-final class NodeConnector implements ConnectionRace.Connector {
+public final class NodeConnector implements ConnectionRace.Connector {
     private static final int CONNECT_TIMEOUT_MS = 2000;
 
     private final Bootstrap bootstrap;
@@ -36,7 +36,7 @@ final class NodeConnector implements ConnectionRace.Connector {
      * @param addHandlers fills the pipeline once the connection is established, before its {@code channelActive} event
      * @param onFailure receives the last failure if no address works, or an {@link UnknownHostException}
      */
-    NodeConnector(
+    public NodeConnector(
             Bootstrap bootstrap,
             EventLoop eventLoop,
             Consumer<ChannelPipeline> addHandlers,
@@ -52,7 +52,7 @@ final class NodeConnector implements ConnectionRace.Connector {
     }
 
     /** Starts connecting. No callback runs before this method has returned. */
-    void start(HostResolver resolver, String nodeHost, int nodePort) {
+    public void start(HostResolver resolver, String nodeHost, int nodePort) {
         host = nodeHost;
         port = nodePort;
         race = new ConnectionRace(resolver, host, this::execute, this);

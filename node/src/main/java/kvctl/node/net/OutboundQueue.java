@@ -16,7 +16,7 @@ import kvctl.protocol.BytesWriter;
  * they are handed to the event loop, because Netty's own count lags behind writes from other threads (HAZARDS A2). Only
  * one thread may write, but any thread may read the counters.
  */
-final class OutboundQueue {
+public final class OutboundQueue {
     private static final int MAX_RETAINED_BUFFER_BYTES = 256 << 10;
 
     /**
@@ -34,7 +34,7 @@ final class OutboundQueue {
      *
      * @param share the share of the memory budget that counts the pending bytes of several queues
      */
-    OutboundQueue(MemoryShare share) {
+    public OutboundQueue(MemoryShare share) {
         this.share = share;
     }
 
@@ -42,7 +42,7 @@ final class OutboundQueue {
      * Writes like {@link #write}, but on the calling thread if the channel supports that and no earlier write is
      * pending. The handlers in the pipeline then do not see the bytes.
      */
-    void writeDirectlyIfPossible(Channel channel, BytesWriter frames) {
+    public void writeDirectlyIfPossible(Channel channel, BytesWriter frames) {
         int size = frames.size();
         DirectWriteChannel.Outcome outcome = channel instanceof DirectWriteChannel direct && pendingBytes.get() == 0
                 ? direct.tryWrite(frames.array(), size)
@@ -57,7 +57,7 @@ final class OutboundQueue {
     }
 
     /** Writes and flushes a copy of {@code frames} through the pipeline. The caller may reuse the writer immediately. */
-    void write(Channel channel, BytesWriter frames) {
+    public void write(Channel channel, BytesWriter frames) {
         int size = frames.size();
         addPendingBytes(size);
         List<ByteBuf> chunks = new ArrayList<>();
@@ -107,17 +107,17 @@ final class OutboundQueue {
         channel.close();
     }
 
-    long pendingBytes() {
+    public long pendingBytes() {
         return pendingBytes.get();
     }
 
     /** Returns for how long bytes have been pending without any progress, or 0 if none are pending. */
-    long writeStallMs(long nowMs) {
+    public long writeStallMs(long nowMs) {
         return pendingBytes.get() == 0 ? 0 : Math.max(0, nowMs - lastProgressMs);
     }
 
     /** Empties a writer for reuse, or returns a smaller one if a burst has made its buffer large. */
-    static BytesWriter resetBuffer(BytesWriter writer) {
+    public static BytesWriter resetBuffer(BytesWriter writer) {
         writer.truncate(0);
         return writer.array().length > MAX_RETAINED_BUFFER_BYTES
                 ? new BytesWriter(MAX_RETAINED_BUFFER_BYTES / 4)

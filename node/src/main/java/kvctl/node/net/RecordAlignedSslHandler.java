@@ -13,7 +13,7 @@ import javax.net.ssl.SSLEngine;
  * wait for memory then holds one decrypted record, and not also the start of the next one in a buffer of twice that
  * size. Ciphertext that it does hold is charged to the {@link ConnectionAccount} (HAZARDS A1).
  */
-final class RecordAlignedSslHandler extends SslHandler {
+public final class RecordAlignedSslHandler extends SslHandler {
     private static final int HEADER_BYTES = 5;
     private static final int LENGTH_OFFSET = 3;
 
@@ -27,10 +27,10 @@ final class RecordAlignedSslHandler extends SslHandler {
     private int chargedBytes;
 
     /** Chooses the size of each read of one connection. It must be installed before the first read. */
-    static final class ReadBufferAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
+    public static final class ReadBufferAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
         private final Channel channel;
 
-        ReadBufferAllocator(Channel channel) {
+        public ReadBufferAllocator(Channel channel) {
             this.channel = channel;
         }
 

@@ -12,7 +12,7 @@ import jdk.net.ExtendedSocketOptions;
  * become unreachable, instead of after the usual two hours. The probes also keep firewalls from forgetting the
  * connection. A paused process is not affected, because its operating system answers them.
  */
-final class TcpKeepAlive {
+public final class TcpKeepAlive {
     private static final int IDLE_SECONDS = 60;
     private static final int PROBE_INTERVAL_SECONDS = 10;
     private static final int MAX_PROBES = 6;
@@ -20,7 +20,7 @@ final class TcpKeepAlive {
     private TcpKeepAlive() {}
 
     /** Enables keepalive on a socket. Where the JDK cannot set the intervals, those of the operating system apply. */
-    static void enable(Channel channel) {
+    public static void enable(Channel channel) {
         ChannelConfig config = channel.config();
         try {
             config.setOption(ChannelOption.SO_KEEPALIVE, true);

@@ -21,7 +21,7 @@ import kvctl.protocol.Tls;
  * with a TLS handshake may use any protocol inside it. Any other connection gets an error in its own protocol saying
  * that TLS is required.
  */
-final class TlsEnforcer extends ByteToMessageDecoder {
+public final class TlsEnforcer extends ByteToMessageDecoder {
     private static final byte HANDSHAKE_RECORD_TYPE = 0x16;
 
     /** A connection that has sent more than this starts its handshake without waiting, so that waiting stays cheap. */
@@ -39,7 +39,7 @@ final class TlsEnforcer extends ByteToMessageDecoder {
      * @param nodeName the name of this node, for error messages
      * @param rejectionListener receives the reason whenever a connection is rejected
      */
-    TlsEnforcer(
+    public TlsEnforcer(
             Tls tls,
             TlsHandshakeQueue handshakes,
             UnauthenticatedConnections unauthenticated,
@@ -55,7 +55,7 @@ final class TlsEnforcer extends ByteToMessageDecoder {
     /**
      * Closes a connection without sending a TLS close_notify alert, which would wait until the remote side reads it.
      */
-    static void closeImmediately(Channel channel) {
+    public static void closeImmediately(Channel channel) {
         ChannelHandlerContext outermost = channel.pipeline().firstContext();
         if (outermost != null) {
             outermost.close();

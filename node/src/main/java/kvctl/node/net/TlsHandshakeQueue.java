@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * completes them. In a burst of connections, the others wait with little memory. If all of them started at once, they
  * would evict each other from the {@link UnauthenticatedConnections}. This class is confined to the event loop.
  */
-final class TlsHandshakeQueue {
+public final class TlsHandshakeQueue {
     private static final int MAX_PENDING_TASKS = 16;
 
     /** The thread is not started until the first handshake (HAZARDS A3). */
@@ -27,7 +27,7 @@ final class TlsHandshakeQueue {
     /** Atomic because a peer's connection may still submit tasks after it has moved to another event loop. */
     private final AtomicInteger pendingTasks = new AtomicInteger();
 
-    TlsHandshakeQueue(String nodeName) {
+    public TlsHandshakeQueue(String nodeName) {
         this.executor = Executors.newSingleThreadExecutor(new DefaultThreadFactory(nodeName + "-tls", true));
     }
 
@@ -80,7 +80,7 @@ final class TlsHandshakeQueue {
     }
 
     /** Stops the thread after its pending tasks. Any thread may call this. */
-    void close() {
+    public void close() {
         executor.shutdown();
     }
 }

@@ -30,7 +30,7 @@ public final class UnauthenticatedConnections {
     }
 
     /** Records that the node has started to process a connection's handshake or first request. */
-    void markStarted(Channel channel) {
+    public void markStarted(Channel channel) {
         if (all.contains(channel) && started.add(channel) && started.size() > maxConnections) {
             evict(started.iterator().next());
         }
@@ -63,7 +63,7 @@ public final class UnauthenticatedConnections {
     }
 
     /** Stops tracking a connection that has authenticated as a client or peer. Other limits apply to it from now on. */
-    void markAuthenticated(Channel channel) {
+    public void markAuthenticated(Channel channel) {
         if (remove(channel)) {
             channel.closeFuture().removeListener(removeOnClose); // A peer's channel is closed on another event loop.
         }

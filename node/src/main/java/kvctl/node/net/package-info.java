@@ -1,9 +1,8 @@
 /**
- * The network layer of a node. {@link kvctl.node.net.Server} owns the listening port and the inbound connections,
- * {@link kvctl.node.net.PeerConnections} owns the outbound connections to the other nodes, and {@link kvctl.node.net.Gateway}
- * gives HTTP and RESP connections access to the cluster.
+ * The Netty building blocks that the server, the peer connections and the gateways share: framing, TLS, outbound
+ * queues, and the accounting of connections and their memory. This package depends on none of the three.
  *
- * <p>Two threads share this code: the Netty event loop, which does all socket I/O, and the node's main loop, which runs
- * Raft and executes requests.
+ * <p>Two kinds of thread share this code: the Netty event loops, which read from the sockets, and the node's main loop,
+ * which runs Raft, executes requests and writes small messages itself.
  */
 package kvctl.node.net;

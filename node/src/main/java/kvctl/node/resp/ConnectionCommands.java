@@ -3,7 +3,7 @@ package kvctl.node.resp;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import kvctl.node.auth.AccessPolicy;
-import kvctl.node.net.ClusterView;
+import kvctl.node.gateway.ClusterView;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 import org.jspecify.annotations.Nullable;

@@ -6,7 +6,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import kvctl.client.KvClient;
 import kvctl.client.Reads;
-import kvctl.node.net.Gateway;
+import kvctl.node.gateway.Gateway;
 import kvctl.node.resp.command.Reply;
 
 /**

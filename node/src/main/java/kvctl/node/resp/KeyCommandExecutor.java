@@ -12,7 +12,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
 import kvctl.client.Result;
-import kvctl.node.net.Gateway;
+import kvctl.node.gateway.Gateway;
 import kvctl.node.resp.command.KeyLockQueue;
 import kvctl.node.resp.command.OptimisticTxnRunner;
 import kvctl.node.resp.command.RedisCommand;

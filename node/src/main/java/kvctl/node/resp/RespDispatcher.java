@@ -12,7 +12,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import kvctl.node.net.Gateway;
+import kvctl.node.gateway.Gateway;
 import kvctl.node.resp.command.Key;
 import kvctl.node.resp.command.KeyLockQueue;
 import kvctl.node.resp.command.RedisCommand;

@@ -57,7 +57,7 @@ final class RespSession {
      */
     final BitSet listedShards = new BitSet();
 
-    /** The value of {@link kvctl.node.net.ClusterView#routingChangeCount} when the client connected or last requested the slot map. */
+    /** The value of {@link kvctl.node.gateway.ClusterView#routingChangeCount} when the client connected or last requested the slot map. */
     long knownChangeCount;
 
     /**

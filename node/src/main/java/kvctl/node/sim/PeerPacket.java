@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.loop.InboundMessage;
-import kvctl.node.net.PeerCodec;
+import kvctl.node.peer.PeerCodec;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;

@@ -12,7 +12,7 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.node.loop.NodeMetrics;
-import kvctl.node.net.HostMonitor;
+import kvctl.node.server.HostMonitor;
 import kvctl.protocol.BuildInfo;
 import kvctl.protocol.MemoryUsage;
 import kvctl.protocol.NodeStatus;

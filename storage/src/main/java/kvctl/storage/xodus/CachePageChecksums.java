@@ -3,6 +3,7 @@ package kvctl.storage.xodus;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicIntegerArray;
+import kvctl.storage.common.OpenFileLimit;
 
 /**
  * In-memory checksums of the <em>cache pages</em>, the units in which Xodus reads and caches its log.

@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.IntSupplier;
 import java.util.function.LongFunction;
+import kvctl.storage.common.OpenFileLimit;
 
 /**
  * Reads table files through a bounded LRU cache of open channels, so that the number of file descriptors does not grow

@@ -14,7 +14,7 @@ import kvctl.node.loop.Inbox;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.node.loop.NodeEventLog;
 import kvctl.node.memory.MemoryBudget;
-import kvctl.node.net.Server;
+import kvctl.node.server.Server;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;

@@ -5,7 +5,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
-import kvctl.node.net.EmbeddedClients;
+import kvctl.node.gateway.EmbeddedClients;
 
 /**
  * Serializes read-modify-write commands per key, so that they wait in a FIFO queue instead of repeatedly conflicting

@@ -1,0 +1,47 @@
+package kvctl.node.peer;
+
+import io.netty.channel.Channel;
+import io.netty.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Frame;
+import kvctl.protocol.FrameCodec;
+
+/**
+ * The heartbeats that both ends of a peer connection exchange: {@link PeerLinkMonitor} sends them and
+ * {@link HeartbeatResponder} responds. A heartbeat is a peer frame without messages. Unlike Raft's heartbeats, it never
+ * reaches the main loop, so neither a slow disk nor an injected message fault delays it.
+ */
+public final class PeerHeartbeats {
+    /** The first protocol version in which a node accepts frames on a connection that it has opened to a peer. */
+    public static final int MIN_PROTOCOL_VERSION = 9;
+
+    /** The interval is part of the protocol, because the two nodes may have different settings. */
+    static final long INTERVAL_MS = 500;
+
+    private PeerHeartbeats() {}
+
+    public static boolean isHeartbeat(Frame frame) {
+        return frame instanceof Frame.Peer peer && peer.body().remaining() == 0;
+    }
+
+    /** Sends a heartbeat unless the channel's write buffer is full. It must be called on the channel's event loop. */
+    static void send(Channel channel) {
+        if (channel.isWritable()) {
+            BytesWriter frame = new BytesWriter(FrameCodec.HEADER_BYTES + 1);
+            FrameCodec.finishFrame(frame, FrameCodec.startFrame(frame, FrameCodec.KIND_PEER));
+            FrameCodec.addLengthChecksums(frame);
+            channel.writeAndFlush(frame);
+        }
+    }
+
+    /**
+     * Runs a task once per interval until the channel closes. Intervals that this process misses while it is paused
+     * are not made up for.
+     */
+    static void scheduleTicks(Channel channel, Runnable task) {
+        Future<?> timer =
+                channel.eventLoop().scheduleWithFixedDelay(task, INTERVAL_MS, INTERVAL_MS, TimeUnit.MILLISECONDS);
+        channel.closeFuture().addListener(closed -> timer.cancel(false));
+    }
+}

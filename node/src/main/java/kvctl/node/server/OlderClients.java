@@ -1,0 +1,48 @@
+package kvctl.node.server;
+
+import kvctl.protocol.Hello;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMapCodec;
+
+/** Removes from responses the fields that clients of earlier protocol versions cannot decode. */
+final class OlderClients {
+    private OlderClients() {}
+
+    static Response adapt(Request request, Response response, int version) {
+        if (response instanceof Response.MapReply reply) {
+            return new Response.MapReply(ShardMapCodec.adaptToVersion(reply.map(), version));
+        } else if (response instanceof Response.StatusReply reply && version < Hello.PLACEMENT_VERSION) {
+            return new Response.StatusReply(withoutPlacement(reply.status()));
+        }
+        return version < Hello.KEEPS_TIME ? withoutTtls(request, response) : response;
+    }
+
+    private static NodeStatus withoutPlacement(NodeStatus status) {
+        return new NodeStatus(
+                status.nodeId(),
+                status.name(),
+                status.pid(),
+                status.uptimeMs(),
+                status.incarnation(),
+                status.dataBytes(),
+                status.rssBytes(),
+                status.store(),
+                status.replicas(),
+                status.faults());
+    }
+
+    private static Response withoutTtls(Request request, Response original) {
+        Response plain = original instanceof Response.Relaxed relaxed ? relaxed.answer() : original;
+        if (plain instanceof Response.ViewPage view
+                && Response.Row.anyEnds(view.page().rows())) {
+            String message =
+                    "Some keys have a TTL, which a backup by this older kvctl would lose: use the newer kvctl.";
+            return new Response.Refused(Response.Code.BAD_REQUEST, message, 0);
+        } else if (plain instanceof Response.Counted && ((Request.Scan) request).limit() != Request.Scan.COUNT) {
+            return new Response.Refused(Response.Code.BUSY, "Many keys have expired and are being deleted.", 0);
+        }
+        return original.withoutTtls();
+    }
+}

@@ -1,0 +1,50 @@
+package kvctl.node.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Frame;
+import kvctl.protocol.FrameCodec;
+import kvctl.protocol.Hello;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import org.junit.jupiter.api.Test;
+
+/** Tests that a client without support for zones receives the same bytes as from a cluster that has none. */
+class OlderClientsTest {
+    private static byte[] encode(Response response) {
+        BytesWriter out = new BytesWriter();
+        FrameCodec.write(out, new Frame.Answer(1, response));
+        return out.toBytes();
+    }
+
+    private static void assertAdapted(Request request, Response response, Response expected) {
+        assertThat(encode(response)).isNotEqualTo(encode(expected));
+        assertThat(encode(OlderClients.adapt(request, response, Hello.PLACEMENT_VERSION - 1)))
+                .isEqualTo(encode(expected));
+        assertThat(encode(OlderClients.adapt(request, response, Hello.PLACEMENT_VERSION)))
+                .isEqualTo(encode(response));
+    }
+
+    @Test
+    void shardMapHasNoZones() {
+        assertAdapted(
+                new Request.GetMap(),
+                new Response.MapReply(
+                        Topology.parse("t", "nodes: {n1: {zone: a}}").shardMap()),
+                new Response.MapReply(Topology.parse("t", "nodes: 1").shardMap()));
+    }
+
+    @Test
+    void statusHasNoSlowDiskAndNoPins() {
+        NodeStatus.Store store = new NodeStatus.Store(true, 1, 2, 3, 4, 5);
+        assertAdapted(
+                new Request.GetStatus(),
+                new Response.StatusReply(
+                        new NodeStatus(1, "n1", 2, 3, 4, 5, 6, store, List.of(), List.of(), true, List.of(1))),
+                new Response.StatusReply(new NodeStatus(1, "n1", 2, 3, 4, 5, 6, store, List.of(), List.of())));
+    }
+}
