@@ -215,6 +215,42 @@ final class LayeringTest {
                     + " without the layers above it");
 
     @ArchTest
+    static final ArchRule nodeNetworkIsLayered = layeredArchitecture()
+            .consideringOnlyDependenciesInLayers()
+            .layer("net")
+            .definedBy("kvctl.node.net")
+            .layer("peer")
+            .definedBy("kvctl.node.peer")
+            .layer("server")
+            .definedBy("kvctl.node.server")
+            .layer("gateway")
+            .definedBy("kvctl.node.gateway")
+            .layer("protocols")
+            .definedBy("kvctl.node.http..", "kvctl.node.resp..")
+            .whereLayer("net")
+            .mayNotAccessAnyLayer()
+            .whereLayer("peer")
+            .mayOnlyAccessLayers("net")
+            .whereLayer("server")
+            .mayOnlyAccessLayers("net", "peer")
+            .whereLayer("gateway")
+            .mayOnlyAccessLayers("net", "server")
+            .because("replication and the native protocol must be understandable without the gateways");
+
+    @ArchTest
+    static final ArchRule onlyCliUsesCertificateTools = noClasses()
+            .that()
+            .resideOutsideOfPackages("kvctl.cli..", "kvctl.node.certs")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("kvctl.node.certs")
+            .because("nodes and clients only load certificates, and must run without keytool");
+
+    @ArchTest
+    static final ArchRule onlyStorageUsesXodusEngine = restrictLibraryTo(
+            "kvctl.storage..", "kvctl.storage.xodus..", "replacing the engine must not affect other modules");
+
+    @ArchTest
     static final ArchRule clusterPackagesHaveNoCycles = slices().matching("kvctl.cluster.(*)..")
             .should()
             .beFreeOfCycles()
