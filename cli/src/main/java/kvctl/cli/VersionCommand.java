@@ -30,14 +30,10 @@ final class VersionCommand implements Callable<Integer> {
             shell.console()
                     .println(new JsonWriter()
                             .beginContainer('{')
-                            .writeFieldName("schema")
-                            .writeString("kvctl/version/1")
-                            .writeFieldName("version")
-                            .writeString(BuildInfo.CURRENT.version())
-                            .writeFieldName("java")
-                            .writeString(java)
-                            .writeFieldName("commit")
-                            .writeString(commit.isEmpty() ? null : commit)
+                            .writeField("schema", "kvctl/version/1")
+                            .writeField("version", BuildInfo.CURRENT.version())
+                            .writeField("java", java)
+                            .writeField("commit", commit.isEmpty() ? null : commit)
                             .endContainer('}')
                             .toString());
         } else {

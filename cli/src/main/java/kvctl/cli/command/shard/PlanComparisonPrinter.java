@@ -55,18 +55,18 @@ public final class PlanComparisonPrinter {
     /** Writes one element of the JSON array {@code comparison}. */
     public static void writeOutcome(JsonWriter json, Outcome outcome) {
         json.beginContainer('{');
-        json.writeFieldName("strategy").writeString(outcome.strategy().name().toLowerCase(Locale.ROOT));
-        json.writeFieldName("vnodes").writeNumber(outcome.vnodes());
-        json.writeFieldName("actual").writeBoolean(outcome.isActual());
-        json.writeFieldName("moves").writeNumber(outcome.movedShards());
-        json.writeFieldName("keys").writeNumber(outcome.movedKeys());
-        json.writeFieldName("max_load").writeNumber(outcome.maxLoad());
-        json.writeFieldName("groups").beginContainer('[');
+        json.writeField("strategy", outcome.strategy().name().toLowerCase(Locale.ROOT));
+        json.writeField("vnodes", outcome.vnodes());
+        json.writeField("actual", outcome.isActual());
+        json.writeField("moves", outcome.movedShards());
+        json.writeField("keys", outcome.movedKeys());
+        json.writeField("max_load", outcome.maxLoad());
+        json.beginContainer("groups", '[');
         for (GroupLoad load : outcome.groups()) {
             json.beginContainer('{');
-            json.writeFieldName("group").writeString(load.group().name());
-            json.writeFieldName("shards").writeNumber(load.shards());
-            json.writeFieldName("keys").writeNumber(load.keys());
+            json.writeField("group", load.group().name());
+            json.writeField("shards", load.shards());
+            json.writeField("keys", load.keys());
             json.endContainer('}');
         }
         json.endContainer(']').endContainer('}');

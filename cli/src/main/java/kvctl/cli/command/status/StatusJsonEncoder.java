@@ -26,36 +26,26 @@ final class StatusJsonEncoder {
             Map<String, Tls.Ends> certificateExpiries) {
         JsonWriter json = new JsonWriter()
                 .beginContainer('{')
-                .writeFieldName("schema")
-                .writeString("kvctl/status/1")
-                .writeFieldName("cluster")
-                .writeString(cluster);
-        json.writeFieldName("cluster_id").writeString(view.map().clusterId());
-        json.writeFieldName("healthy").writeBoolean(view.isHealthy());
-        json.writeFieldName("nodes").beginContainer('[');
+                .writeField("schema", "kvctl/status/1")
+                .writeField("cluster", cluster);
+        json.writeField("cluster_id", view.map().clusterId());
+        json.writeField("healthy", view.isHealthy());
+        json.beginContainer("nodes", '[');
         for (ClusterView.Node node : view.nodes()) {
             NodeRow row = NodeRow.forNode(view, node);
             json.beginContainer('{')
-                    .writeFieldName("node")
-                    .writeString(node.info().name())
-                    .writeFieldName("node_id")
-                    .writeNumber(node.info().nodeId());
-            json.writeFieldName("state")
-                    .writeString(row.state().text())
-                    .writeFieldName("addr")
-                    .writeString(row.address());
+                    .writeField("node", node.info().name())
+                    .writeField("node_id", node.info().nodeId());
+            json.writeField("state", row.state().text())
+                    .writeField("addr", row.address());
             if (!node.info().zone().isEmpty()) {
-                json.writeFieldName("zone").writeString(node.info().zone());
+                json.writeField("zone", node.info().zone());
             }
             String version = versions.get(node.info().nodeId());
-            json.writeFieldName("version")
-                    .writeString(NodeRow.versionNumber(version))
-                    .writeFieldName("build")
-                    .writeString(version);
-            json.writeFieldName("groups_led")
-                    .writeNumber(row.groupsLed())
-                    .writeFieldName("groups_held")
-                    .writeNumber(row.groupsHeld());
+            json.writeField("version", NodeRow.versionNumber(version))
+                    .writeField("build", version);
+            json.writeField("groups_led", row.groupsLed())
+                    .writeField("groups_held", row.groupsHeld());
             if (node.isUp()) {
                 writeRunningNode(
                         json,
@@ -64,25 +54,24 @@ final class StatusJsonEncoder {
                         node,
                         certificateExpiries.get(node.info().name()));
             } else {
-                json.writeFieldName("problem").writeString(node.problem().getMessage());
+                json.writeField("problem", node.problem().getMessage());
             }
-            json.writeFieldName("condition")
-                    .writeString(
+            json.writeField("condition", 
                             diagnosis.node(node.info().nodeId()).condition().word());
             json.endContainer('}');
         }
-        json.endContainer(']').writeFieldName("groups").beginContainer('[');
+        json.endContainer(']').beginContainer("groups", '[');
         diagnosis.groups().forEach(group -> writeGroup(json, view, group.group(), group.state()));
         writeFailureDomains(json.endContainer(']'), diagnosis.domains());
         return json.endContainer('}').toString();
     }
 
     private static void writeFailureDomains(JsonWriter json, DomainDiagnosis domains) {
-        json.writeFieldName("failure_domains").beginContainer('[');
+        json.beginContainer("failure_domains", '[');
         for (FailureDomains.Domain domain : domains.zonesAndHosts()) {
-            json.beginContainer('{').writeFieldName("kind").writeString(DomainDiagnosis.kindOf(domain));
-            json.writeFieldName("name").writeString(domain.name());
-            json.writeFieldName("needed_by").beginContainer('[');
+            json.beginContainer('{').writeField("kind", DomainDiagnosis.kindOf(domain));
+            json.writeField("name", domain.name());
+            json.beginContainer("needed_by", '[');
             domains.groupsThatNeed(domain).forEach(json::writeString);
             json.endContainer(']').endContainer('}');
         }
@@ -92,27 +81,25 @@ final class StatusJsonEncoder {
     /** Writes the JSON fields that only a responding node has. */
     private static void writeRunningNode(
             JsonWriter json, ClusterView view, NodeRow row, ClusterView.Node node, Tls.@Nullable Ends expiry) {
-        json.writeFieldName("pid").writeNumber(row.pid()).writeFieldName("term").writeNumber(row.term());
-        json.writeFieldName("commit")
-                .writeNumber(row.commit())
-                .writeFieldName("applied")
-                .writeNumber(row.applied());
+        json.writeField("pid", row.pid()).writeField("term", row.term());
+        json.writeField("commit", row.commit())
+                .writeField("applied", row.applied());
         json.writeFieldName("lag");
         JsonWriter lag = row.lag() == null ? json.writeString(null) : json.writeNumber(row.lag());
-        lag.writeFieldName("data_bytes").writeNumber(row.dataBytes());
-        json.writeFieldName("rss_bytes").writeNumber(node.status().rssBytes());
+        lag.writeField("data_bytes", row.dataBytes());
+        json.writeField("rss_bytes", node.status().rssBytes());
         writeStoreStats(json, node.status().store());
-        json.writeFieldName("slow_disk").writeBoolean(node.status().hasSlowDisk());
-        json.writeFieldName("uptime_ms").writeNumber(node.status().uptimeMs());
-        json.writeFieldName("incarnation").writeNumericId(node.status().incarnation());
+        json.writeField("slow_disk", node.status().hasSlowDisk());
+        json.writeField("uptime_ms", node.status().uptimeMs());
+        json.writeIdField("incarnation", node.status().incarnation());
         if (expiry != null) {
-            json.writeFieldName("certificate_end_ms").writeNumber(expiry.certificateMs());
-            json.writeFieldName("authority_end_ms").writeNumber(expiry.authorityMs());
+            json.writeField("certificate_end_ms", expiry.certificateMs());
+            json.writeField("authority_end_ms", expiry.authorityMs());
         }
-        json.writeFieldName("faults").beginContainer('[');
+        json.beginContainer("faults", '[');
         node.status().faults().forEach(json::writeString);
         json.endContainer(']');
-        json.writeFieldName("replicas").beginContainer('[');
+        json.beginContainer("replicas", '[');
         node.status().replicas().forEach(replica -> writeReplica(json, view, replica));
         json.endContainer(']');
     }
@@ -121,26 +108,21 @@ final class StatusJsonEncoder {
             JsonWriter json, ClusterView view, ShardMap.Group group, GroupDiagnosis.State state) {
         ClusterView.Node leader = view.leader(group.groupId());
         json.beginContainer('{')
-                .writeFieldName("group")
-                .writeString(group.name())
-                .writeFieldName("group_id")
-                .writeNumber(group.groupId());
-        json.writeFieldName("leader")
-                .writeString(leader == null ? null : leader.info().name());
+                .writeField("group", group.name())
+                .writeField("group_id", group.groupId());
+        json.writeField("leader", leader == null ? null : leader.info().name());
         Long shards = GroupStatusPrinter.countShards(view.map(), group);
         if (shards != null) {
-            json.writeFieldName("shards").writeNumber(shards);
+            json.writeField("shards", shards);
         }
-        json.writeFieldName("replicas").beginContainer('[');
+        json.beginContainer("replicas", '[');
         group.nodeIds()
                 .forEach(id -> json.writeString(
                         view.node(id) == null ? "" + id : view.node(id).info().name()));
         json.endContainer(']');
         writeLeaderClaims(json, view, group.groupId());
-        json.writeFieldName("can_lose")
-                .writeNumber(view.quorumHealth(group).tolerableFailures())
-                .writeFieldName("state")
-                .writeString(state.word())
+        json.writeField("can_lose", view.quorumHealth(group).tolerableFailures())
+                .writeField("state", state.word())
                 .endContainer('}');
     }
 
@@ -149,50 +131,39 @@ final class StatusJsonEncoder {
      * one with the lower term is stale.
      */
     private static void writeLeaderClaims(JsonWriter json, ClusterView view, int groupId) {
-        json.writeFieldName("leaders").beginContainer('[');
+        json.beginContainer("leaders", '[');
         view.nodes().stream()
                 .filter(node ->
                         node.replica(groupId) != null && node.replica(groupId).is(Role.LEADER))
                 .sorted(Comparator.comparingLong(node -> -node.replica(groupId).term()))
                 .forEach(node -> json.beginContainer('{')
-                        .writeFieldName("node")
-                        .writeString(node.info().name())
-                        .writeFieldName("term")
-                        .writeNumber(node.replica(groupId).term())
+                        .writeField("node", node.info().name())
+                        .writeField("term", node.replica(groupId).term())
                         .endContainer('}'));
         json.endContainer(']');
     }
 
     private static void writeStoreStats(JsonWriter json, NodeStatus.Store store) {
-        json.writeFieldName("storage").writeString(store.lasts() ? "xodus" : "memory");
-        json.writeFieldName("store_bytes")
-                .writeNumber(store.bytes())
-                .writeFieldName("live_percent")
-                .writeNumber(store.livePercent());
-        json.writeFieldName("cleaned_bytes").writeNumber(store.cleanedBytes());
-        json.writeFieldName("free_bytes").writeNumber(store.freeBytes());
+        json.writeField("storage", store.lasts() ? "xodus" : "memory");
+        json.writeField("store_bytes", store.bytes())
+                .writeField("live_percent", store.livePercent());
+        json.writeField("cleaned_bytes", store.cleanedBytes());
+        json.writeField("free_bytes", store.freeBytes());
     }
 
     private static void writeReplica(JsonWriter json, ClusterView view, NodeStatus.Replica replica) {
         ClusterView.Node leader = view.node(replica.leaderId());
         json.beginContainer('{')
-                .writeFieldName("group")
-                .writeString(replica.group())
-                .writeFieldName("role")
-                .writeString(replica.role());
-        json.writeFieldName("term").writeNumber(replica.term());
-        json.writeFieldName("leader")
-                .writeString(leader == null ? null : leader.info().name());
-        json.writeFieldName("commit")
-                .writeNumber(replica.commitIndex())
-                .writeFieldName("applied")
-                .writeNumber(replica.lastApplied());
-        json.writeFieldName("first_log_index").writeNumber(replica.firstLogIndex());
-        json.writeFieldName("last_log_index").writeNumber(replica.lastLogIndex());
-        json.writeFieldName("log_bytes")
-                .writeNumber(replica.logBytes())
-                .writeFieldName("keys")
-                .writeNumber(replica.keys())
+                .writeField("group", replica.group())
+                .writeField("role", replica.role());
+        json.writeField("term", replica.term());
+        json.writeField("leader", leader == null ? null : leader.info().name());
+        json.writeField("commit", replica.commitIndex())
+                .writeField("applied", replica.lastApplied());
+        json.writeField("first_log_index", replica.firstLogIndex());
+        json.writeField("last_log_index", replica.lastLogIndex());
+        json.writeField("log_bytes", replica.logBytes())
+                .writeField("keys", replica.keys())
                 .endContainer('}');
     }
 }

@@ -19,13 +19,12 @@ public final class ShardsJsonEncoder {
     public static String extendShardMap(String encoded, ShardMap map) {
         JsonWriter json = new JsonWriter().beginContainer('{');
         ShardMap.Steering settings = map.steering();
-        json.writeFieldName("paused").writeBoolean(settings.paused());
-        json.writeFieldName("pauseAt")
-                .writeString(
+        json.writeField("paused", settings.paused());
+        json.writeField("pauseAt", 
                         settings.pauseAt() == null ? null : settings.pauseAt().word());
-        json.writeFieldName("phaseDelay").writeNumber(settings.phaseDelayMs());
+        json.writeField("phaseDelay", settings.phaseDelayMs());
         if (map.ring() != null) {
-            json.writeFieldName("vnodes").beginContainer('[');
+            json.beginContainer("vnodes", '[');
             for (HashRing.VirtualNode node : map.ring().virtualNodes()) {
                 json.beginContainer('[')
                         .writeNumber(node.slot())
@@ -103,18 +102,17 @@ public final class ShardsJsonEncoder {
         }
         json.beginContainer('[');
         for (MigrationStatus status : migrations.values()) {
-            json.beginContainer('{').writeFieldName("shard").writeNumber(status.shardId());
-            json.writeFieldName("from").writeNumber(status.fromGroupId());
-            json.writeFieldName("to").writeNumber(status.toGroupId());
-            json.writeFieldName("phase")
-                    .writeString(status.phase() == null ? null : status.phase().word());
-            json.writeFieldName("server").writeNumber(status.servingGroupId());
-            json.writeFieldName("outage").writeNumber(status.unavailableMs());
-            json.writeFieldName("atLeast").writeBoolean(status.isLowerBound());
+            json.beginContainer('{').writeField("shard", status.shardId());
+            json.writeField("from", status.fromGroupId());
+            json.writeField("to", status.toGroupId());
+            json.writeField("phase", status.phase() == null ? null : status.phase().word());
+            json.writeField("server", status.servingGroupId());
+            json.writeField("outage", status.unavailableMs());
+            json.writeField("atLeast", status.isLowerBound());
             ShardStatus target = incoming.get(status.shardId());
             if (target != null) {
-                json.writeFieldName("copied").writeNumber(target.copiedBytes());
-                json.writeFieldName("total").writeNumber(target.totalBytes());
+                json.writeField("copied", target.copiedBytes());
+                json.writeField("total", target.totalBytes());
             }
             json.endContainer('}');
         }

@@ -33,38 +33,30 @@ public final class SnapshotJsonEncoder {
     /** Serializes the shard map: the groups, the nodes and the owner of each shard. */
     public static String encodeShardMap(String cluster, ShardMap map) {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeFieldName("rev")
-                .writeNumber(map.revision())
-                .writeFieldName("number")
-                .writeNumber(map.number());
-        json.writeFieldName("programs").writeBoolean(map.isOfPrograms());
-        json.writeFieldName("cluster")
-                .writeString(cluster)
-                .writeFieldName("groups")
-                .beginContainer('[');
+        json.writeField("rev", map.revision())
+                .writeField("number", map.number());
+        json.writeField("programs", map.isOfPrograms());
+        json.writeField("cluster", cluster)
+                .beginContainer("groups", '[');
         for (ShardMap.Group group : map.groups()) {
             json.beginContainer('{')
-                    .writeFieldName("id")
-                    .writeNumber(group.groupId())
-                    .writeFieldName("name")
-                    .writeString(group.name());
-            json.writeFieldName("key").writeString(findSampleKey(map, group.groupId()));
+                    .writeField("id", group.groupId())
+                    .writeField("name", group.name());
+            json.writeField("key", findSampleKey(map, group.groupId()));
             writeNumbers(json.writeFieldName("nodes"), group.nodeIds()).endContainer('}');
         }
-        json.endContainer(']').writeFieldName("nodes").beginContainer('[');
+        json.endContainer(']').beginContainer("nodes", '[');
         for (ShardMap.Node node : map.nodes()) {
             json.beginContainer('{')
-                    .writeFieldName("id")
-                    .writeNumber(node.nodeId())
-                    .writeFieldName("name")
-                    .writeString(node.name())
+                    .writeField("id", node.nodeId())
+                    .writeField("name", node.name())
                     .endContainer('}');
         }
-        json.endContainer(']').writeFieldName("shards").beginContainer('[');
+        json.endContainer(']').beginContainer("shards", '[');
         for (int owner : map.shardGroups()) {
             json.writeNumber(owner);
         }
-        json.endContainer(']').writeFieldName("moving").beginContainer('[');
+        json.endContainer(']').beginContainer("moving", '[');
         for (int targetGroup : map.movingTo()) {
             json.writeNumber(targetGroup);
         }
@@ -100,19 +92,13 @@ public final class SnapshotJsonEncoder {
         for (ClusterPoller.NodeEvent each : events) {
             NodeSight.Event event = each.event();
             json.beginContainer('{')
-                    .writeFieldName("node")
-                    .writeNumber(each.nodeId())
-                    .writeFieldName("at")
-                    .writeNumber(event.atMs());
-            json.writeFieldName("kind")
-                    .writeString(event.kind())
-                    .writeFieldName("group")
-                    .writeNumber(event.groupId());
-            json.writeFieldName("term")
-                    .writeNumber(event.term())
-                    .writeFieldName("peer")
-                    .writeNumber(event.peerId());
-            json.writeFieldName("value").writeNumber(event.value()).writeFieldName("text");
+                    .writeField("node", each.nodeId())
+                    .writeField("at", event.atMs());
+            json.writeField("kind", event.kind())
+                    .writeField("group", event.groupId());
+            json.writeField("term", event.term())
+                    .writeField("peer", event.peerId());
+            json.writeField("value", event.value()).writeFieldName("text");
             json.writeString(EventFormatter.isProgramWarning(event) && !mayRead.test(event.text()) ? "" : event.text());
             json.endContainer('}');
         }
@@ -127,28 +113,23 @@ public final class SnapshotJsonEncoder {
     public static String encodeSnapshot(ClusterSnapshot snapshot, long atMs, Predicate<String> mayRead) {
         ShardMap map = snapshot.map();
         JsonWriter json =
-                new JsonWriter().beginContainer('{').writeFieldName("at").writeNumber(atMs);
-        json.writeFieldName("rev")
-                .writeNumber(map.revision())
-                .writeFieldName("slow")
-                .writeNumber(SlowMotion.factor(snapshot.activeFaults()));
-        json.writeFieldName("nodes").beginContainer('[');
+                new JsonWriter().beginContainer('{').writeField("at", atMs);
+        json.writeField("rev", map.revision())
+                .writeField("slow", SlowMotion.factor(snapshot.activeFaults()));
+        json.beginContainer("nodes", '[');
         Map<Integer, ReplicaLogComparison> logs = compareGroupLogs(snapshot);
         Diagnosis diagnosis = snapshot.diagnose();
         for (ShardMap.Node member : map.nodes()) {
             ClusterSnapshot.ObservedNode node = snapshot.node(member.nodeId());
             NodeSight diagnostics = node.diagnostics();
             json.beginContainer('{')
-                    .writeFieldName("id")
-                    .writeNumber(member.nodeId())
-                    .writeFieldName("state")
-                    .writeString(node.state().text());
-            json.writeFieldName("condition")
-                    .writeString(diagnosis.node(member.nodeId()).condition().word());
-            json.writeFieldName("responds").writeBoolean(node.isResponsive());
+                    .writeField("id", member.nodeId())
+                    .writeField("state", node.state().text());
+            json.writeField("condition", diagnosis.node(member.nodeId()).condition().word());
+            json.writeField("responds", node.isResponsive());
             writeStrings(json.writeFieldName("faultKinds"), diagnosis.otherFaultKinds(member.nodeId()));
-            json.writeFieldName("seen").writeNumber(diagnostics == null ? 0 : diagnostics.nowMs());
-            json.writeFieldName("replicas").beginContainer('[');
+            json.writeField("seen", diagnostics == null ? 0 : diagnostics.nowMs());
+            json.beginContainer("replicas", '[');
             if (diagnostics != null) {
                 diagnostics.replicas().forEach(replica -> writeReplica(json, replica, logs.get(replica.groupId())));
             }
@@ -164,7 +145,7 @@ public final class SnapshotJsonEncoder {
     }
 
     private static void writeMessageTraffic(JsonWriter json, MessageTrafficSummary traffic, Predicate<String> mayRead) {
-        json.beginContainer('{').writeFieldName("sent").beginContainer('[');
+        json.beginContainer('{').beginContainer("sent", '[');
         for (MessageTrafficSummary.SentMessage sent : traffic.sent()) {
             json.beginContainer('[')
                     .writeString(sent.from())
@@ -172,22 +153,19 @@ public final class SnapshotJsonEncoder {
                     .writeString(sent.type());
             json.writeBoolean(sent.isLost()).endContainer(']');
         }
-        json.endContainer(']').writeFieldName("rates").beginContainer('[');
+        json.endContainer(']').beginContainer("rates", '[');
         traffic.ratesByType()
                 .forEach((type, count) -> json.beginContainer('[')
                         .writeString(type)
                         .writeNumber(count.longValue())
                         .endContainer(']'));
-        json.endContainer(']').writeFieldName("remarks").beginContainer('[');
+        json.endContainer(']').beginContainer("remarks", '[');
         for (MessageTrafficSummary.ProgramWarning warning : traffic.warnings()) {
             json.beginContainer('{')
-                    .writeFieldName("at")
-                    .writeNumber(warning.atMs())
-                    .writeFieldName("time")
-                    .writeString(warning.time());
-            json.writeFieldName("kind").writeString(warning.kind());
-            json.writeFieldName("text")
-                    .writeString(mayRead.test(warning.text()) ? warning.text() : "")
+                    .writeField("at", warning.atMs())
+                    .writeField("time", warning.time());
+            json.writeField("kind", warning.kind());
+            json.writeField("text", mayRead.test(warning.text()) ? warning.text() : "")
                     .endContainer('}');
         }
         json.endContainer(']').endContainer('}');
@@ -195,22 +173,20 @@ public final class SnapshotJsonEncoder {
 
     /** Writes the fields for the groups' states, the sides of a partition, and the sentences that explain them. */
     private static void writeDiagnosis(JsonWriter json, ClusterSnapshot snapshot, Diagnosis diagnosis) {
-        json.writeFieldName("groups").beginContainer('[');
+        json.beginContainer("groups", '[');
         for (GroupDiagnosis group : diagnosis.groups()) {
             json.beginContainer('{')
-                    .writeFieldName("id")
-                    .writeNumber(group.group().groupId());
-            json.writeFieldName("state").writeString(group.state().word());
-            json.writeFieldName("leader").writeNumber(group.leaderId());
-            json.writeFieldName("spare")
-                    .writeNumber(snapshot.confirmedMargin(group))
+                    .writeField("id", group.group().groupId());
+            json.writeField("state", group.state().word());
+            json.writeField("leader", group.leaderId());
+            json.writeField("spare", snapshot.confirmedMargin(group))
                     .endContainer('}');
         }
         DiagnosisText text = new DiagnosisText(diagnosis, "");
-        json.endContainer(']').writeFieldName("sides").beginContainer('[');
+        json.endContainer(']').beginContainer("sides", '[');
         for (List<Integer> side : diagnosis.sides()) {
             writeNumbers(json.beginContainer('{').writeFieldName("nodes"), side);
-            json.writeFieldName("text").writeString(text.describeSide(side)).endContainer('}');
+            json.writeField("text", text.describeSide(side)).endContainer('}');
         }
         writeStrings(json.endContainer(']').writeFieldName("sentences"), text.problemSummary());
     }
@@ -226,7 +202,7 @@ public final class SnapshotJsonEncoder {
                         entry.text(),
                         RaftEntrySummaryLookup::moreDetailed));
         json.beginContainer('{');
-        texts.forEach((key, text) -> json.writeFieldName(key).writeString(text));
+        texts.forEach((key, text) -> json.writeField(key, text));
         json.endContainer('}');
     }
 
@@ -258,46 +234,30 @@ public final class SnapshotJsonEncoder {
             return;
         }
         json.beginContainer('{')
-                .writeFieldName("group")
-                .writeNumber(replica.groupId())
-                .writeFieldName("role")
-                .writeString(DiagnosisText.roleWord(replica.role()));
-        json.writeFieldName("term")
-                .writeNumber(replica.term())
-                .writeFieldName("vote")
-                .writeNumber(replica.votedFor());
-        json.writeFieldName("leader").writeNumber(replica.leaderId());
-        json.writeFieldName("left")
-                .writeNumber(replica.electionLeftMs())
-                .writeFieldName("wait")
-                .writeNumber(replica.electionMs());
-        json.writeFieldName("committed")
-                .writeNumber(logs.lastCommittedIndex(replica))
-                .writeFieldName("lost")
-                .writeNumber(logs.firstOverwrittenIndex(replica));
-        json.writeFieldName("commitIndex").writeNumber(replica.commitIndex());
-        json.writeFieldName("lastApplied").writeNumber(replica.lastApplied());
-        json.writeFieldName("first")
-                .writeNumber(replica.firstIndex())
-                .writeFieldName("last")
-                .writeNumber(replica.lastIndex());
-        json.writeFieldName("reads")
-                .writeNumber(replica.reads())
-                .writeFieldName("writes")
-                .writeNumber(replica.writes());
-        json.writeFieldName("terms").beginContainer('[');
+                .writeField("group", replica.groupId())
+                .writeField("role", DiagnosisText.roleWord(replica.role()));
+        json.writeField("term", replica.term())
+                .writeField("vote", replica.votedFor());
+        json.writeField("leader", replica.leaderId());
+        json.writeField("left", replica.electionLeftMs())
+                .writeField("wait", replica.electionMs());
+        json.writeField("committed", logs.lastCommittedIndex(replica))
+                .writeField("lost", logs.firstOverwrittenIndex(replica));
+        json.writeField("commitIndex", replica.commitIndex());
+        json.writeField("lastApplied", replica.lastApplied());
+        json.writeField("first", replica.firstIndex())
+                .writeField("last", replica.lastIndex());
+        json.writeField("reads", replica.reads())
+                .writeField("writes", replica.writes());
+        json.beginContainer("terms", '[');
         replica.stretches().forEach(each -> writeNumbers(json, List.of(each.firstIndex(), each.term())));
-        json.endContainer(']').writeFieldName("peers").beginContainer('[');
+        json.endContainer(']').beginContainer("peers", '[');
         for (NodeSight.Peer peer : replica.peers()) {
             json.beginContainer('{')
-                    .writeFieldName("id")
-                    .writeNumber(peer.nodeId())
-                    .writeFieldName("match")
-                    .writeNumber(peer.matchIndex());
-            json.writeFieldName("next")
-                    .writeNumber(peer.nextIndex())
-                    .writeFieldName("alive")
-                    .writeBoolean(peer.alive())
+                    .writeField("id", peer.nodeId())
+                    .writeField("match", peer.matchIndex());
+            json.writeField("next", peer.nextIndex())
+                    .writeField("alive", peer.alive())
                     .endContainer('}');
         }
         json.endContainer(']').endContainer('}');
@@ -322,8 +282,8 @@ public final class SnapshotJsonEncoder {
             if (!fault.id().equals(SlowMotion.ID)) {
                 Set<String> rules = new TreeSet<>();
                 fault.rules().forEach(rule -> rules.add(rule.fault().text(String::valueOf)));
-                json.beginContainer('{').writeFieldName("id").writeString(fault.id());
-                json.writeFieldName("text").writeString(fault.description());
+                json.beginContainer('{').writeField("id", fault.id());
+                json.writeField("text", fault.description());
                 writeStrings(json.writeFieldName("rules"), rules).endContainer('}');
             }
         }

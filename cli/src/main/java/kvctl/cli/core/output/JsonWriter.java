@@ -57,6 +57,31 @@ public final class JsonWriter {
         return this;
     }
 
+    /** Starts a JSON object or array as the value of a field. */
+    public JsonWriter beginContainer(String name, char bracket) {
+        return writeFieldName(name).beginContainer(bracket);
+    }
+
+    public JsonWriter writeField(String name, @Nullable String value) {
+        return writeFieldName(name).writeString(value);
+    }
+
+    public JsonWriter writeField(String name, long value) {
+        return writeFieldName(name).writeNumber(value);
+    }
+
+    public JsonWriter writeField(String name, double value) {
+        return writeFieldName(name).writeNumber(value);
+    }
+
+    public JsonWriter writeField(String name, boolean value) {
+        return writeFieldName(name).writeBoolean(value);
+    }
+
+    public JsonWriter writeIdField(String name, long value) {
+        return writeFieldName(name).writeNumericId(value);
+    }
+
     /** Writes a string value, or {@code null}. */
     public JsonWriter writeString(@Nullable String value) {
         appendSeparator();
@@ -87,7 +112,7 @@ public final class JsonWriter {
         appendLiteral(Long.toString(value));
         return currentField == null
                 ? this
-                : writeFieldName(currentField + "_text").writeString(Long.toString(value));
+                : writeField(currentField + "_text", Long.toString(value));
     }
 
     /** Writes a number rounded to three decimal places. */
@@ -105,10 +130,9 @@ public final class JsonWriter {
     public JsonWriter writeBytesField(String name, byte[] value) {
         String utf8 = Bytes.decodeUtf8OrNull(value);
         if (utf8 != null) {
-            return writeFieldName(name).writeString(utf8);
+            return writeField(name, utf8);
         }
-        return writeFieldName(name + "_base64")
-                .writeString(new String(java.util.Base64.getEncoder().encode(value), StandardCharsets.US_ASCII));
+        return writeField(name + "_base64", new String(java.util.Base64.getEncoder().encode(value), StandardCharsets.US_ASCII));
     }
 
     private JsonWriter appendLiteral(String value) {

@@ -111,9 +111,9 @@ public final class RowWriter implements AutoCloseable {
         }
         started = true;
         if (format == OutputFormat.JSON) {
-            json.beginContainer('{').writeFieldName("schema").writeString("kvctl/" + kind + "/1");
+            json.beginContainer('{').writeField("schema", "kvctl/" + kind + "/1");
             if (!isSingleRow) {
-                json.writeFieldName("rows").beginContainer('[');
+                json.beginContainer("rows", '[');
             }
         } else if ((format == OutputFormat.CSV || format == OutputFormat.TSV) && output.header()) {
             StringBuilder line = new StringBuilder();
@@ -137,7 +137,7 @@ public final class RowWriter implements AutoCloseable {
     }
 
     private void writeNdjsonRow(Object[] cells) {
-        json.beginContainer('{').writeFieldName("schema").writeString("kvctl/" + kind + "/1");
+        json.beginContainer('{').writeField("schema", "kvctl/" + kind + "/1");
         writeJsonFields(cells);
         console.println(json.endContainer('}').takeBufferedText());
         json.startNewDocument();
@@ -152,22 +152,22 @@ public final class RowWriter implements AutoCloseable {
             if (cells[i] instanceof byte[] bytes) {
                 json.writeBytesField(name, bytes);
             } else if (cells[i] instanceof Double ratio) {
-                json.writeFieldName(name).writeNumber(ratio);
+                json.writeField(name, ratio);
             } else if (cells[i] instanceof Number number) {
-                json.writeFieldName(name).writeNumber(number.longValue());
+                json.writeField(name, number.longValue());
             } else if (cells[i] instanceof Boolean flag) {
-                json.writeFieldName(name).writeBoolean(flag);
+                json.writeField(name, flag);
             } else if (cells[i] instanceof List<?> list) {
-                json.writeFieldName(name).beginContainer('[');
+                json.beginContainer(name, '[');
                 list.forEach(item -> json.writeString(item.toString()));
                 json.endContainer(']');
             } else if (cells[i] instanceof Map<?, ?> map) {
-                json.writeFieldName(name).beginContainer('{');
+                json.beginContainer(name, '{');
                 map.forEach(
-                        (key, value) -> json.writeFieldName(key.toString()).writeNumber(((Number) value).longValue()));
+                        (key, value) -> json.writeField(key.toString(), ((Number) value).longValue()));
                 json.endContainer('}');
             } else {
-                json.writeFieldName(name).writeString(cells[i] == null ? null : cells[i].toString());
+                json.writeField(name, cells[i] == null ? null : cells[i].toString());
             }
         }
     }
@@ -324,11 +324,11 @@ public final class RowWriter implements AutoCloseable {
         if (value instanceof byte[] bytes) {
             json.writeBytesField(name, bytes);
         } else if (value instanceof Number number) {
-            json.writeFieldName(name).writeNumber(number.longValue());
+            json.writeField(name, number.longValue());
         } else if (value instanceof Boolean flag) {
-            json.writeFieldName(name).writeBoolean(flag);
+            json.writeField(name, flag);
         } else {
-            json.writeFieldName(name).writeString(value == null ? null : value.toString());
+            json.writeField(name, value == null ? null : value.toString());
         }
     }
 
@@ -338,7 +338,7 @@ public final class RowWriter implements AutoCloseable {
             return;
         }
         finishRows();
-        json.writeFieldName(name).beginContainer('[');
+        json.beginContainer(name, '[');
         items.forEach(item -> itemWriter.accept(json, item));
         json.endContainer(']');
     }

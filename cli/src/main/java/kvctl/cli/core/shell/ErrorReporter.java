@@ -219,21 +219,18 @@ public final class ErrorReporter {
 
     private String formatAsJson(UserException error) {
         JsonWriter json = new JsonWriter();
-        json.beginContainer('{').writeFieldName("schema").writeString("kvctl/error/1");
-        json.writeFieldName("code")
-                .writeString(error.code().name())
-                .writeFieldName("exit_code")
-                .writeNumber(error.code().code());
-        json.writeFieldName("message").writeString(LargeValues.abbreviate(error.getMessage()));
+        json.beginContainer('{').writeField("schema", "kvctl/error/1");
+        json.writeField("code", error.code().name())
+                .writeField("exit_code", error.code().code());
+        json.writeField("message", LargeValues.abbreviate(error.getMessage()));
         if (error.hint() != null) {
-            json.writeFieldName("hint").writeString(ShellHints.requoteEscapes(LargeValues.abbreviate(error.hint())));
+            json.writeField("hint", ShellHints.requoteEscapes(LargeValues.abbreviate(error.hint())));
         }
         if (shell.scriptPosition() != null) {
-            json.writeFieldName("at").writeString(shell.scriptPosition().toString());
+            json.writeField("at", shell.scriptPosition().toString());
         }
-        json.writeFieldName("retryable").writeBoolean(error.code().retryable());
-        json.writeFieldName("outcome")
-                .writeString(writeMayHaveBeenApplied(error.code()) || error.isPartlyDone() ? "unknown" : "not_applied");
+        json.writeField("retryable", error.code().retryable());
+        json.writeField("outcome", writeMayHaveBeenApplied(error.code()) || error.isPartlyDone() ? "unknown" : "not_applied");
         return json.endContainer('}').toString();
     }
 

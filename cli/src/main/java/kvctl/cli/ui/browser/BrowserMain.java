@@ -121,10 +121,9 @@ public final class BrowserMain {
 
     private static String resultToJson(CommandResult result) {
         JsonWriter json =
-                new JsonWriter().beginContainer('{').writeFieldName("code").writeNumber(result.exitCode());
-        json.writeFieldName("out").writeString(result.output().isEmpty() ? null : result.output());
-        return json.writeFieldName("err")
-                .writeString(result.error() == null ? "" : result.error().getMessage())
+                new JsonWriter().beginContainer('{').writeField("code", result.exitCode());
+        json.writeField("out", result.output().isEmpty() ? null : result.output());
+        return json.writeField("err", result.error() == null ? "" : result.error().getMessage())
                 .endContainer('}')
                 .toString();
     }

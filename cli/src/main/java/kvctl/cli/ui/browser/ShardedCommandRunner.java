@@ -223,8 +223,7 @@ final class ShardedCommandRunner extends SimulatedCommandRunner {
                     .toList();
             return output.isJson()
                     ? CommandOutput.beginRows(columns, rows)
-                            .writeFieldName("more")
-                            .writeBoolean(found.size() > limit)
+                            .writeField("more", found.size() > limit)
                             .endContainer('}')
                             .toString()
                     : output.formatRows(columns, rows);

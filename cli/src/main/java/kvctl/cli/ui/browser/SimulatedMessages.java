@@ -128,19 +128,18 @@ final class SimulatedMessages {
     String toJson() {
         JsonWriter json = new JsonWriter().beginContainer('[');
         for (InFlightMessage each : inFlight.subList(0, Math.min(inFlight.size(), MAX_REPORTED_MESSAGES))) {
-            json.beginContainer('{').writeFieldName("id").writeNumber(each.id);
-            json.writeFieldName("from").writeNumber(each.from);
-            json.writeFieldName("to").writeNumber(each.to);
-            json.writeFieldName("sent").writeNumber(each.sentMs);
-            json.writeFieldName("arrives").writeNumber(each.arrivalMs);
-            json.writeFieldName("lost").writeNumber(each.lostMs);
+            json.beginContainer('{').writeField("id", each.id);
+            json.writeField("from", each.from);
+            json.writeField("to", each.to);
+            json.writeField("sent", each.sentMs);
+            json.writeField("arrives", each.arrivalMs);
+            json.writeField("lost", each.lostMs);
             List<Object> description = describe(each.message);
-            json.writeFieldName("type").writeString(description.get(0).toString());
-            json.writeFieldName("fields").beginContainer('{');
-            json.writeFieldName("term").writeString(Long.toString(each.message.term()));
+            json.writeField("type", description.get(0).toString());
+            json.beginContainer("fields", '{');
+            json.writeField("term", Long.toString(each.message.term()));
             for (int i = 1; i < description.size(); i += 2) {
-                json.writeFieldName(description.get(i).toString())
-                        .writeString(description.get(i + 1).toString());
+                json.writeField(description.get(i).toString(), description.get(i + 1).toString());
             }
             json.endContainer('}').endContainer('}');
         }

@@ -198,19 +198,17 @@ record SimulatedShardCommands(SimulatedShardedCluster cluster, KvClient client, 
             rows.add(new Object[] {shard, view.groupName(move.fromGroupId()), target, keys[shard], bytes[shard]});
         }
         JsonWriter json = CommandOutput.beginRows(List.of("shard", "from", "to", "keys", "data_bytes"), rows);
-        json.writeFieldName("configuration").writeNumber(plan.after().number());
-        json.writeFieldName("moves").writeNumber(moves.size());
-        json.writeFieldName("keys")
-                .writeNumber(
+        json.writeField("configuration", plan.after().number());
+        json.writeField("moves", moves.size());
+        json.writeField("keys", 
                         moves.stream().mapToLong(move -> keys[move.shardId()]).sum());
-        json.writeFieldName("total_bytes")
-                .writeNumber(
+        json.writeField("total_bytes", 
                         moves.stream().mapToLong(move -> bytes[move.shardId()]).sum());
-        json.writeFieldName("why").writeString(plan.why());
+        json.writeField("why", plan.why());
         if (comparesPlacements) {
-            json.writeFieldName("total_keys").writeNumber(Arrays.stream(keys).sum());
-            json.writeFieldName("uncounted_shards").writeNumber(uncountedShards);
-            json.writeFieldName("comparison").beginContainer('[');
+            json.writeField("total_keys", Arrays.stream(keys).sum());
+            json.writeField("uncounted_shards", uncountedShards);
+            json.beginContainer("comparison", '[');
             PlacementComparison.compare(plan.before(), plan.after(), keys, vnodes)
                     .forEach(outcome -> PlanComparisonPrinter.writeOutcome(json, outcome));
             json.endContainer(']');

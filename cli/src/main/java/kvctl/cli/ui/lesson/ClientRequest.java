@@ -23,14 +23,14 @@ public record ClientRequest(
         int attempts) {
     void writeTo(JsonWriter json) {
         Responder responder = result == null ? null : result.responder();
-        json.beginContainer('{').writeFieldName("id").writeNumber(id);
-        json.writeFieldName("command").writeString(command);
-        json.writeFieldName("other").writeBoolean(isOtherClient);
-        json.writeFieldName("state").writeString(result == null ? "waiting" : result.exitCode() == 0 ? "ok" : "failed");
-        json.writeFieldName("reply").writeString(result == null ? "waiting" : describeReply(result));
-        json.writeFieldName("node").writeNumber(responder == null ? 0 : responder.nodeId());
-        json.writeFieldName("group").writeNumber(responder == null ? 0 : responder.groupId());
-        json.writeFieldName("attempts").writeNumber(attempts).endContainer('}');
+        json.beginContainer('{').writeField("id", id);
+        json.writeField("command", command);
+        json.writeField("other", isOtherClient);
+        json.writeField("state", result == null ? "waiting" : result.exitCode() == 0 ? "ok" : "failed");
+        json.writeField("reply", result == null ? "waiting" : describeReply(result));
+        json.writeField("node", responder == null ? 0 : responder.nodeId());
+        json.writeField("group", responder == null ? 0 : responder.groupId());
+        json.writeField("attempts", attempts).endContainer('}');
     }
 
     private String describeReply(CommandResult outcome) {

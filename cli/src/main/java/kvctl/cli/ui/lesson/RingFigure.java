@@ -64,10 +64,10 @@ final class RingFigure {
     /** Returns the JSON description of the hash slots of keys, with the names of the first keys. */
     static String describeDistribution(List<String> keys) {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeFieldName("kind").writeString("distribution");
-        json.writeFieldName("names").beginContainer('[');
+        json.writeField("kind", "distribution");
+        json.beginContainer("names", '[');
         keys.stream().limit(NAMED_KEY_COUNT).forEach(json::writeString);
-        json.endContainer(']').writeFieldName("slots").beginContainer('[');
+        json.endContainer(']').beginContainer("slots", '[');
         keys.forEach(key -> json.writeNumber(Shards.hashSlot(Bytes.fromText(key))));
         return json.endContainer(']').endContainer('}').toString();
     }
@@ -79,9 +79,9 @@ final class RingFigure {
         boolean isMember = isReal ? map.group(groups.get(newIndex).name()) != null : hasJoined;
         List<HashRing.Member> members = groups.subList(0, isMember ? groups.size() : newIndex);
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeFieldName("kind").writeString("ring").writeFieldName("stage").writeString(stage);
-        json.writeFieldName("members").writeNumber(members.size());
-        json.writeFieldName("groups").beginContainer('[');
+        json.writeField("kind", "ring").writeField("stage", stage);
+        json.writeField("members", members.size());
+        json.beginContainer("groups", '[');
         groups.forEach(group -> json.writeString(group.name()));
         json.endContainer(']');
         IntUnaryOperator after;
@@ -92,20 +92,20 @@ final class RingFigure {
             previousShardOwners = owners;
             after = slot -> owners[slot * owners.length / Shards.SLOT_COUNT];
             before = slot -> previous[slot * owners.length / Shards.SLOT_COUNT];
-            json.writeFieldName("shards").beginContainer('[');
+            json.beginContainer("shards", '[');
             IntStream.range(0, owners.length).forEach(i -> writeArray(json, owners[i], previous[i]));
             json.endContainer(']');
         } else {
             after = assignSlots(stage, members);
             before = assignSlots(stage, groups.subList(0, newIndex));
         }
-        json.writeFieldName("points").beginContainer('[');
+        json.beginContainer("points", '[');
         if (!stage.matches("keys|mod")) {
             ringOf(stage, members)
                     .virtualNodes()
                     .forEach(node -> writeArray(json, node.slot(), node.member().groupId()));
         }
-        json.endContainer(']').writeFieldName("keys").beginContainer('[');
+        json.endContainer(']').beginContainer("keys", '[');
         keySlots.forEach(slot -> writeArray(json, slot, after.applyAsInt(slot), before.applyAsInt(slot)));
         setVariables(stage, members.size(), before, after, variables);
         return json.endContainer(']').endContainer('}').toString();

@@ -148,9 +148,9 @@ final class StepExecutor {
 
     private String describeGroupsFigure(List<String> words) {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeFieldName("kind").writeString(words.get(0));
-        json.writeFieldName("shard").writeNumber(parseNumber(variables.get("shard"), "a shard"));
-        json.writeFieldName("groups").beginContainer('[');
+        json.writeField("kind", words.get(0));
+        json.writeField("shard", parseNumber(variables.get("shard"), "a shard"));
+        json.beginContainer("groups", '[');
         words.subList(1, words.size()).forEach(json::writeString);
         return json.endContainer(']').endContainer('}').toString();
     }

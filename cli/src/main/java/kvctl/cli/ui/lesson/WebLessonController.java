@@ -37,9 +37,9 @@ public final class WebLessonController {
         List<Lesson> lessons = lessonSource.get();
         JsonWriter lessonList = new JsonWriter().beginContainer('[');
         for (Lesson lesson : lessons) {
-            lessonList.beginContainer('{').writeFieldName("name").writeString(lesson.name());
-            lessonList.writeFieldName("lecture").writeString(lesson.lecture());
-            lessonList.writeFieldName("title").writeString(lesson.title()).endContainer('}');
+            lessonList.beginContainer('{').writeField("name", lesson.name());
+            lessonList.writeField("lecture", lesson.lecture());
+            lessonList.writeField("title", lesson.title()).endContainer('}');
         }
         eventSink.accept("lessons", lessonList.endContainer(']').toString());
         return lessons;
@@ -67,10 +67,8 @@ public final class WebLessonController {
         } catch (UserException e) {
             JsonWriter json = new JsonWriter()
                     .beginContainer('{')
-                    .writeFieldName("code")
-                    .writeNumber(e.code().code());
-            return json.writeFieldName("err")
-                    .writeString(e.getMessage())
+                    .writeField("code", e.code().code());
+            return json.writeField("err", e.getMessage())
                     .endContainer('}')
                     .toString();
         }

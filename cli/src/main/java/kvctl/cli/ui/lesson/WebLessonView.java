@@ -325,52 +325,39 @@ final class WebLessonView implements LessonView {
 
     private synchronized void publishSlide() {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeFieldName("name")
-                .writeString(lesson.name())
-                .writeFieldName("title")
-                .writeString(lesson.title());
-        json.writeFieldName("step")
-                .writeNumber(step)
-                .writeFieldName("steps")
-                .writeNumber(lesson.steps().size());
-        json.writeFieldName("view")
-                .writeString(visualizationId)
-                .writeFieldName("holds")
-                .writeBoolean(isFrozen);
-        json.writeFieldName("question").writeString(question);
-        json.writeFieldName("questionId").writeNumber(questionId);
-        json.writeFieldName("takeaway").writeString(takeaway);
-        json.writeFieldName("plan").writeString(plan);
-        json.writeFieldName("restoring").writeBoolean(isRestoring);
-        json.writeFieldName("experimenting").writeBoolean(hasUserExperiment.get());
-        json.writeFieldName("figure").writeString(figure);
-        json.writeFieldName("cachedGroup").writeNumber(cachedGroupId);
-        json.writeFieldName("tokens").beginContainer('[');
+        json.writeField("name", lesson.name())
+                .writeField("title", lesson.title());
+        json.writeField("step", step)
+                .writeField("steps", lesson.steps().size());
+        json.writeField("view", visualizationId)
+                .writeField("holds", isFrozen);
+        json.writeField("question", question);
+        json.writeField("questionId", questionId);
+        json.writeField("takeaway", takeaway);
+        json.writeField("plan", plan);
+        json.writeField("restoring", isRestoring);
+        json.writeField("experimenting", hasUserExperiment.get());
+        json.writeField("figure", figure);
+        json.writeField("cachedGroup", cachedGroupId);
+        json.beginContainer("tokens", '[');
         tokens.forEach(json::writeString);
         json.endContainer(']');
-        json.writeFieldName("requests").beginContainer('[');
+        json.beginContainer("requests", '[');
         requests.forEach(request -> request.writeTo(json));
         json.endContainer(']');
-        json.writeFieldName("faults").beginContainer('[');
+        json.beginContainer("faults", '[');
         comingFaults.forEach(json::writeString);
         json.endContainer(']');
-        json.writeFieldName("text").writeString(text).writeFieldName("choices").beginContainer('[');
+        json.writeField("text", text).beginContainer("choices", '[');
         choices.forEach(json::writeString);
         json.endContainer(']')
-                .writeFieldName("guess")
-                .writeNumber(guess)
-                .writeFieldName("answer")
-                .writeNumber(answer);
-        json.writeFieldName("verdict")
-                .writeString(verdict)
-                .writeFieldName("command")
-                .writeString(command)
-                .writeFieldName("result")
-                .writeString(awaitedCondition == null ? result : "waiting until " + awaitedCondition + " …");
-        json.writeFieldName("waits")
-                .writeString(promptState)
-                .writeFieldName("turn")
-                .writeNumber(promptNumber);
+                .writeField("guess", guess)
+                .writeField("answer", answer);
+        json.writeField("verdict", verdict)
+                .writeField("command", command)
+                .writeField("result", awaitedCondition == null ? result : "waiting until " + awaitedCondition + " …");
+        json.writeField("waits", promptState)
+                .writeField("turn", promptNumber);
         slides.accept(json.endContainer('}').toString());
     }
 }

@@ -104,27 +104,25 @@ final class SequenceDiagramPager {
 
         JsonWriter json = new JsonWriter()
                 .beginContainer('{')
-                .writeFieldName("at")
-                .writeNumber(atUs)
-                .writeFieldName("time")
-                .writeString(ExternalProgramDiagnostic.formatTimeOfDay(atUs / 1000));
+                .writeField("at", atUs)
+                .writeField("time", ExternalProgramDiagnostic.formatTimeOfDay(atUs / 1000));
         MessageLogEntry first = files.firstMessage();
         MessageLogEntry last = files.lastMessage();
-        json.writeFieldName("first").writeNumber(first == null ? atUs : first.loggedUs());
-        json.writeFieldName("last").writeNumber(last == null ? atUs : last.loggedUs());
-        json.writeFieldName("lanes").beginContainer('[').writeString(MessageFilter.CLIENTS);
+        json.writeField("first", first == null ? atUs : first.loggedUs());
+        json.writeField("last", last == null ? atUs : last.loggedUs());
+        json.beginContainer("lanes", '[').writeString(MessageFilter.CLIENTS);
         nodes.forEach(json::writeString);
         if (hasServices) {
             json.writeString(MessageFilter.SERVICES);
         }
-        json.endContainer(']').writeFieldName("types").beginContainer('[');
+        json.endContainer(']').beginContainer("types", '[');
         types.forEach(type -> json.beginContainer('[')
                 .writeString(type)
                 .writeString(MessageFormatter.escape(type))
                 .endContainer(']'));
-        json.endContainer(']').writeFieldName("before").beginContainer('[');
+        json.endContainer(']').beginContainer("before", '[');
         before.subList(Math.max(0, before.size() - maxRows), before.size()).forEach(row -> writeRow(json, nodes, row));
-        json.endContainer(']').writeFieldName("after").beginContainer('[');
+        json.endContainer(']').beginContainer("after", '[');
         after.stream().limit(maxRows).forEach(row -> writeRow(json, nodes, row));
         return json.endContainer(']').endContainer('}').toString();
     }
@@ -154,29 +152,24 @@ final class SequenceDiagramPager {
 
     private static void writeRow(JsonWriter json, List<String> nodes, DiagramRow row) {
         json.beginContainer('{')
-                .writeFieldName("at")
-                .writeNumber(row.atUs())
-                .writeFieldName("time")
-                .writeString(ExternalProgramDiagnostic.formatTimeOfDay(row.atUs() / 1000));
+                .writeField("at", row.atUs())
+                .writeField("time", ExternalProgramDiagnostic.formatTimeOfDay(row.atUs() / 1000));
         MessageLogEntry message = row.message();
         if (message == null) {
-            json.writeFieldName("text")
-                    .writeString(row.mark().text())
-                    .writeFieldName("wrong")
-                    .writeBoolean(row.mark().isWarning());
+            json.writeField("text", row.mark().text())
+                    .writeField("wrong", row.mark().isWarning());
         } else {
-            json.writeFieldName("from").writeString(MessageFilter.diagramLaneOf(nodes, message.from()));
-            json.writeFieldName("to").writeString(MessageFilter.diagramLaneOf(nodes, message.to()));
-            json.writeFieldName("way").writeString(MessageFormatter.escape(message.from() + " → " + message.to()));
-            json.writeFieldName("type").writeString(MessageFormatter.escape(message.type()));
-            json.writeFieldName("kind")
-                    .writeString(
+            json.writeField("from", MessageFilter.diagramLaneOf(nodes, message.from()));
+            json.writeField("to", MessageFilter.diagramLaneOf(nodes, message.to()));
+            json.writeField("way", MessageFormatter.escape(message.from() + " → " + message.to()));
+            json.writeField("type", MessageFormatter.escape(message.type()));
+            json.writeField("kind", 
                             MessageFormatter.isLost(message)
                                     ? "lost"
                                     : message.outcome().label());
-            json.writeFieldName("fate").writeString(MessageFormatter.formatDeliveryStatus(message));
-            json.writeFieldName("gist").writeString(MessageFormatter.bodyWithoutType(message));
-            json.writeFieldName("body").writeString(MessageFormatter.escape(message.body()));
+            json.writeField("fate", MessageFormatter.formatDeliveryStatus(message));
+            json.writeField("gist", MessageFormatter.bodyWithoutType(message));
+            json.writeField("body", MessageFormatter.escape(message.body()));
         }
         json.endContainer('}');
     }
@@ -198,8 +191,7 @@ final class SequenceDiagramPager {
     private static String errorJson(String text) {
         return new JsonWriter()
                 .beginContainer('{')
-                .writeFieldName("err")
-                .writeString(text)
+                .writeField("err", text)
                 .endContainer('}')
                 .toString();
     }

@@ -11,7 +11,7 @@ final class SharedAddressEncoder {
     static String encode(String url) {
         QrCode code = QrCode.encodeText(url, QrCode.Ecc.MEDIUM);
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeFieldName("url").writeString(url).writeFieldName("rows").beginContainer('[');
+        json.writeField("url", url).beginContainer("rows", '[');
         for (int y = 0; y < code.size; y++) {
             StringBuilder row = new StringBuilder();
             for (int x = 0; x < code.size; x++) {

@@ -86,10 +86,10 @@ final class VoteCounter {
 
     private String encodeTally() {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeFieldName("questionId").writeNumber(question.id());
-        json.writeFieldName("voters").writeNumber(choicesByToken.size());
+        json.writeField("questionId", question.id());
+        json.writeField("voters", choicesByToken.size());
         if (question.isRevealed()) {
-            json.writeFieldName("counts").beginContainer('[');
+            json.beginContainer("counts", '[');
             for (int choice = 1; choice <= question.choiceCount(); choice++) {
                 json.writeNumber(Collections.frequency(choicesByToken.values(), choice));
             }
@@ -100,8 +100,8 @@ final class VoteCounter {
 
     private static String encodeError(ExitCode code, String message) {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeFieldName("code").writeNumber(code.code());
-        return json.writeFieldName("err").writeString(message).endContainer('}').toString();
+        json.writeField("code", code.code());
+        return json.writeField("err", message).endContainer('}').toString();
     }
 
     private static Question parseQuestion(String slide) {

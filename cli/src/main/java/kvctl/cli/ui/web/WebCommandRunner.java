@@ -73,13 +73,11 @@ final class WebCommandRunner {
             }
         }
         JsonWriter json =
-                new JsonWriter().beginContainer('{').writeFieldName("code").writeNumber(code);
+                new JsonWriter().beginContainer('{').writeField("code", code);
         if (isReadCommand) {
-            json.writeFieldName("out")
-                    .writeString(out.toString(StandardCharsets.UTF_8) + (out.isTruncated() ? TRUNCATION_NOTICE : ""));
+            json.writeField("out", out.toString(StandardCharsets.UTF_8) + (out.isTruncated() ? TRUNCATION_NOTICE : ""));
         }
-        return json.writeFieldName("err")
-                .writeString(err.toString(StandardCharsets.UTF_8))
+        return json.writeField("err", err.toString(StandardCharsets.UTF_8))
                 .endContainer('}')
                 .toString();
     }

@@ -143,15 +143,15 @@ final class BenchHtmlReport {
         List<BenchTimeSeries.Bucket> buckets = timeSeries.buckets();
         long bucketNs = timeSeries.bucketNs();
         JsonWriter json =
-                new JsonWriter().beginContainer('{').writeFieldName("from").writeNumber(0);
-        json.writeFieldName("to").writeNumber(Math.max(1, buckets.size()) * bucketNs);
-        json.writeFieldName("stretch").writeNumber(bucketNs);
+                new JsonWriter().beginContainer('{').writeField("from", 0);
+        json.writeField("to", Math.max(1, buckets.size()) * bucketNs);
+        json.writeField("stretch", bucketNs);
         writeJsonSeries(json, "answered", buckets, bucket -> bucket.successCount);
         writeJsonSeries(json, "failed", buckets, bucket -> bucket.failureCount);
         writeJsonSeries(json, "p50", buckets, bucket -> percentileNs(bucket, 50));
         writeJsonSeries(json, "p99", buckets, bucket -> percentileNs(bucket, 99));
         writeJsonSeries(json, "max", buckets, bucket -> percentileNs(bucket, 100));
-        json.writeFieldName("incidents").beginContainer('[');
+        json.beginContainer("incidents", '[');
         for (ClusterIncident incident : incidents) {
             json.beginContainer('[').writeString(incident.kind().name().toLowerCase(Locale.ROOT));
             json.writeString(HtmlFormatter.formatValue(incident.text(), 300));
@@ -170,7 +170,7 @@ final class BenchHtmlReport {
             String name,
             List<BenchTimeSeries.Bucket> buckets,
             ToLongFunction<BenchTimeSeries.Bucket> value) {
-        json.writeFieldName(name).beginContainer('[');
+        json.beginContainer(name, '[');
         buckets.forEach(bucket -> json.writeNumber(value.applyAsLong(bucket)));
         json.endContainer(']');
     }

@@ -63,10 +63,8 @@ final class EchoCheckCommand implements Callable<Integer> {
     private @Nullable String verifyEcho(ShardMap.Node node, String text) throws IOException {
         String body = new JsonWriter()
                 .beginContainer('{')
-                .writeFieldName("type")
-                .writeString("echo")
-                .writeFieldName("echo")
-                .writeString(text)
+                .writeField("type", "echo")
+                .writeField("echo", text)
                 .endContainer('}')
                 .toString();
         String reply = shell.connection().sendAndAwait(client -> Programs.send(client, node.nodeId(), body));

@@ -81,10 +81,10 @@ final class ReportData {
 
     private String encodeHeader() {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeFieldName("from").writeNumber(span.toRelativeNs(span.fromNs()));
-        json.writeFieldName("to").writeNumber(span.toRelativeNs(span.toNs()));
-        json.writeFieldName("verdict").writeString(verdict.kind().name());
-        json.writeFieldName("focus").writeBoolean(verdict.key() != null);
+        json.writeField("from", span.toRelativeNs(span.fromNs()));
+        json.writeField("to", span.toRelativeNs(span.toNs()));
+        json.writeField("verdict", verdict.kind().name());
+        json.writeField("focus", verdict.key() != null);
         String object = HtmlFormatter.toEmbeddedJson(json);
         return object.substring(1);
     }
@@ -119,9 +119,9 @@ final class ReportData {
             counts[op.outcome().ordinal()][(int) ((atNs - span.fromNs()) / bucketNs)]++;
         }
         JsonWriter json =
-                new JsonWriter().beginContainer('{').writeFieldName("bucket").writeNumber(bucketNs);
+                new JsonWriter().beginContainer('{').writeField("bucket", bucketNs);
         for (Operation.Outcome outcome : Operation.Outcome.values()) {
-            json.writeFieldName(outcome.name().toLowerCase(Locale.ROOT)).beginContainer('[');
+            json.beginContainer(outcome.name().toLowerCase(Locale.ROOT), '[');
             for (int count : counts[outcome.ordinal()]) {
                 json.writeNumber(count);
             }

@@ -57,10 +57,9 @@ final class FaultCoverageTable {
         json.beginContainer('[');
         for (Operation operation : Operation.values()) {
             for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
-                json.beginContainer('{').writeFieldName("operation").writeString(operation.label());
-                json.writeFieldName("fault").writeString(fault.cliName());
-                json.writeFieldName("seeds")
-                        .writeNumber(coverage.countRunsWithOverlap(operation, fault))
+                json.beginContainer('{').writeField("operation", operation.label());
+                json.writeField("fault", fault.cliName());
+                json.writeField("seeds", coverage.countRunsWithOverlap(operation, fault))
                         .endContainer('}');
             }
         }

@@ -122,27 +122,20 @@ final class SimulationSummary {
 
     private String toJson(long realMs, FaultCoverageTable coverageTable) {
         JsonWriter json =
-                new JsonWriter().beginContainer('{').writeFieldName("schema").writeString("kvctl/simulate/1");
-        json.writeFieldName("seeds")
-                .writeNumber(seedCount)
-                .writeFieldName("failed")
-                .writeNumber(failedCount)
-                .writeFieldName("events")
-                .writeNumber(events);
-        json.writeFieldName("simulated_ms")
-                .writeNumber(simulatedMs)
-                .writeFieldName("real_ms")
-                .writeNumber(realMs);
-        json.writeFieldName("ratio").writeNumber(speedupOverRealTime(realMs)).writeFieldName("first_failed");
+                new JsonWriter().beginContainer('{').writeField("schema", "kvctl/simulate/1");
+        json.writeField("seeds", seedCount)
+                .writeField("failed", failedCount)
+                .writeField("events", events);
+        json.writeField("simulated_ms", simulatedMs)
+                .writeField("real_ms", realMs);
+        json.writeField("ratio", speedupOverRealTime(realMs)).writeFieldName("first_failed");
         if (firstFailedSeed < 0) {
             json.writeString(null);
         } else {
             json.writeNumber(firstFailedSeed);
         }
-        json.writeFieldName("pairs_covered")
-                .writeNumber(coverage.coveredPairCount())
-                .writeFieldName("pairs")
-                .writeNumber(FaultCoverage.totalPairCount());
+        json.writeField("pairs_covered", coverage.coveredPairCount())
+                .writeField("pairs", FaultCoverage.totalPairCount());
         json.writeFieldName("coverage");
         coverageTable.writeJson(json);
         if (shrunkFailure != null) {
@@ -153,28 +146,21 @@ final class SimulationSummary {
 
     private void writeShrunkFailure(JsonWriter json) {
         json.beginContainer('{')
-                .writeFieldName("seed")
-                .writeNumber(shrunkFailure.outcome().seed());
-        json.writeFieldName("of")
-                .writeNumber(shrunkFailure.originalFaultCount())
-                .writeFieldName("runs")
-                .writeNumber(shrunkFailure.runs());
-        json.writeFieldName("minimal").writeBoolean(shrunkFailure.isMinimal());
-        json.writeFieldName("broken")
-                .writeString(shrunkFailure.outcome().violation().getMessage());
-        json.writeFieldName("again")
-                .writeString(shrunkFailure.outcome().rerunCommand()
+                .writeField("seed", shrunkFailure.outcome().seed());
+        json.writeField("of", shrunkFailure.originalFaultCount())
+                .writeField("runs", shrunkFailure.runs());
+        json.writeField("minimal", shrunkFailure.isMinimal());
+        json.writeField("broken", shrunkFailure.outcome().violation().getMessage());
+        json.writeField("again", shrunkFailure.outcome().rerunCommand()
                         + shrunkFailure.outcome().seed());
-        json.writeFieldName("faults").beginContainer('[');
+        json.beginContainer("faults", '[');
         for (FaultSchedule.InjectedFault row : shrunkFailure.faults()) {
-            json.beginContainer('{').writeFieldName("number").writeNumber(row.number());
-            json.writeFieldName("fault")
-                    .writeString(row.kind().cliName())
-                    .writeFieldName("text")
-                    .writeString(row.description());
+            json.beginContainer('{').writeField("number", row.number());
+            json.writeField("fault", row.kind().cliName())
+                    .writeField("text", row.description());
             if (row.atUs() != FaultSchedule.ALWAYS) {
-                json.writeFieldName("at_ms").writeNumber(row.atUs() / 1000.0);
-                json.writeFieldName("for_ms").writeNumber(row.durationUs() / 1000.0);
+                json.writeField("at_ms", row.atUs() / 1000.0);
+                json.writeField("for_ms", row.durationUs() / 1000.0);
             }
             json.endContainer('}');
         }

@@ -178,7 +178,7 @@ final class LessonInjectionTest {
     /** Returns what {@code save} stores for a value, which keeps the JSON escapes of control characters. */
     private static String readAsSaved(String value) {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeFieldName("value").writeString(value).endContainer('}');
+        json.writeField("value", value).endContainer('}');
         return new LessonCluster.CommandResult(0, json.toString(), null).findJsonField("value");
     }
 

@@ -179,8 +179,8 @@ final class LessonRecorder {
 
     private static String toJson(String value) {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeFieldName("value").writeString(value);
-        json.writeFieldName("version").writeNumber(7);
+        json.writeField("value", value);
+        json.writeField("version", 7);
         return json.endContainer('}').toString();
     }
 
