@@ -8,9 +8,9 @@ import java.util.Set;
 import java.util.function.Predicate;
 import kvctl.cli.command.repl.MetaCommands;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandSynonyms;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 
@@ -70,7 +70,7 @@ final class TypoSuggestions {
         String best = null;
         int bestRank = Integer.MAX_VALUE;
         for (String name : candidates) {
-            int distance = CliText.editDistance(typed, name);
+            int distance = Words.editDistance(typed, name);
             boolean harmful = isHarmful.test(name);
             boolean samePrefix = typed.regionMatches(0, name, 0, name.startsWith("--") ? 3 : 1);
             boolean isSimilar = harmful ? distance <= 1 && samePrefix : distance <= Math.max(1, typed.length() / 3);

@@ -429,7 +429,7 @@ public final class Node {
         server.close();
         peers.close();
         networkThreads.shutDown(deadlineMs);
-        // Shut down the background executor last, because the network threads submit DNS lookups to it until they exit.
+        // Shut down the background executor last, because other threads submit tasks to it until they exit.
         backgroundExecutor.shutdown();
     }
 }

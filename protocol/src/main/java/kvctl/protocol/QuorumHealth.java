@@ -84,9 +84,4 @@ public record QuorumHealth(int leaderId, int connectedVoters, int memberCount, i
     public int tolerableFailures() {
         return connectedVoters - quorumSize;
     }
-
-    /** Returns whether the group has a leader and a quorum, so that it can accept writes. */
-    public boolean isServing() {
-        return leaderId != 0 && tolerableFailures() >= 0;
-    }
 }

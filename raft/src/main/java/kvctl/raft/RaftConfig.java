@@ -35,10 +35,6 @@ public record RaftConfig(
         this(nodeId, voters, 100, 500, 1000, Limits.DEFAULT);
     }
 
-    public RaftConfig withLimits(Limits newLimits) {
-        return new RaftConfig(nodeId, voters, heartbeatMs, electionTimeoutMinMs, electionTimeoutMaxMs, newLimits);
-    }
-
     /**
      * The limits on a replica's queues, batches and log (HAZARDS A1). Entry sizes are measured with
      * {@link Entry#sizeBytes()}.

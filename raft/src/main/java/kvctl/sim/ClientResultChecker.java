@@ -29,8 +29,6 @@ final class ClientResultChecker {
     private long acknowledgedIndex;
     private long successfulProposals;
     private long grantedReads;
-    private long unknownOutcomes;
-    private long rejectedProposals;
 
     /** Creates a command with a new unique id. The command has {@code size} bytes, but at least 8. */
     byte[] newCommand(int size) {
@@ -56,19 +54,6 @@ final class ClientResultChecker {
     /** Returns the number of linearizable reads that were granted. */
     long grantedReadCount() {
         return grantedReads;
-    }
-
-    /**
-     * Returns the number of proposals that failed with an unknown outcome, excluding those pending on nodes that
-     * crashed.
-     */
-    long unknownOutcomeCount() {
-        return unknownOutcomes;
-    }
-
-    /** Returns the number of proposals that definitely failed. */
-    long rejectedProposalCount() {
-        return rejectedProposals;
     }
 
     /**
@@ -118,10 +103,8 @@ final class ClientResultChecker {
 
     void onProposalFailed(byte[] command, CompletionCallback.Failure reason) {
         if (!reason.isDefinitelyNotApplied()) {
-            unknownOutcomes++;
             return;
         }
-        rejectedProposals++;
         InvariantChecker.require(
                 !appliedAt.containsKey(commandId(command)),
                 RaftProperty.ANSWER_IS_TRUE,

@@ -45,10 +45,6 @@ public record LinkFaults(
                 random.pickZeroOrRandomUpTo(0.3));
     }
 
-    public LinkFaults withLongReorderProbability(double probability) {
-        return new LinkFaults(delayMinUs, delayMeanUs, loss, duplicate, reorder, probability, replay);
-    }
-
     /** The fault types that apply to individual messages, and that {@link #isFaultEnabled} supports. */
     static final List<Fault.Kind> MESSAGE_FAULT_KINDS = List.of(
             Fault.Kind.DELAY,

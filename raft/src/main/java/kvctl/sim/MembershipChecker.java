@@ -27,15 +27,9 @@ final class MembershipChecker {
 
     private Members committedMembers;
     private long committedMembersIndex;
-    private int committedChanges;
 
     void setInitialMembers(Members initial) {
         committedMembers = initial;
-    }
-
-    /** Returns the number of membership entries that have been committed. */
-    int committedChangeCount() {
-        return committedChanges;
     }
 
     /** Returns the bit that represents the given replica in a replica mask. */
@@ -117,6 +111,5 @@ final class MembershipChecker {
         committedMembers = next;
         committedMembersIndex = entry.index();
         uncommittedMembers.headMap(committedMembersIndex, true).clear();
-        committedChanges++;
     }
 }

@@ -288,10 +288,6 @@ public final class SimCluster {
         return checkers.get(GROUP);
     }
 
-    InvariantChecker invariantChecker(int groupId) {
-        return checkers.get(groupId);
-    }
-
     /** Returns the number of proposals and reads on running nodes that have not completed yet. */
     public int pendingRequestCount() {
         return pendingRequests.values().stream().mapToInt(Integer::intValue).sum();

@@ -92,7 +92,6 @@ public final class SimDisk implements RaftStore {
     private long latencyMinUs = 100;
     private long latencyMeanUs = 300;
     private int writesUntilFailure;
-    private long saveCount;
     /** The replica id of the replicas on this disk; 0 if they are initial members of their groups. */
     private int replicaId;
 
@@ -103,11 +102,6 @@ public final class SimDisk implements RaftStore {
     }
 
     // --- accessors for the disk's contents ---
-
-    /** Returns the number of saves that have become durable. */
-    public long saveCount() {
-        return saveCount;
-    }
 
     /** Returns the size in bytes of a group's durable log and hard state, excluding the state machine. */
     public long raftStateBytes(int groupId) {
@@ -298,7 +292,6 @@ public final class SimDisk implements RaftStore {
     void completeSave() {
         Invariant.check(saveInFlight, "a save is in flight");
         saveInFlight = false;
-        saveCount++;
         List<DiskImage.GroupDiskWrite> last = commits.get(commits.size() - 1);
         while (durableCommits < commits.size()) {
             durable.applyDiskWrites(commits.get(durableCommits++));

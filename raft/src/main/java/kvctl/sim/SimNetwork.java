@@ -208,14 +208,6 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         }
     }
 
-    /** Heals the links between a node and the given other nodes, in both directions. */
-    public void reconnectNode(int nodeId, List<Integer> others) {
-        for (int other : others) {
-            healLink(nodeId, other);
-            healLink(other, nodeId);
-        }
-    }
-
     /** Sends a packet, subject to the delay and faults configured for the link. */
     public void send(int from, int to, P packet) {
         sentMessages++;

@@ -99,12 +99,6 @@ public final class SimNode extends SimProcess {
         terminate("crash; " + disk.crash(diskOutcome));
     }
 
-    /** Stops the process gracefully: pending proposals and reads are failed, and no write is torn. */
-    void stop() {
-        multiRaft.stop();
-        crash(SimDisk.CrashOutcome.INTACT);
-    }
-
     void receive(int groupId, int from, Message message) {
         if (!isInboxFull()) {
             enqueueInput(nowMs -> multiRaft.receive(groupId, from, message, nowMs));

@@ -21,10 +21,6 @@ public final class Simulation {
         this.seed = seed;
     }
 
-    public long seed() {
-        return seed;
-    }
-
     public long nowUs() {
         return nowUs;
     }

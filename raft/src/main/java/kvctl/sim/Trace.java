@@ -36,10 +36,6 @@ public final class Trace {
         lastShownStates = new String[nodeCount + 1];
     }
 
-    public boolean isRecording() {
-        return recording;
-    }
-
     /**
      * Mixes an event into the hash and, if recording is enabled, adds a row for it. A {@code nodeId} of 0 means that
      * the event belongs to no particular node.

@@ -79,8 +79,8 @@ class SimulatorSeedsTest {
     private static void assertSeedsPass(String name, SeedRange range, LongFunction<SeedResult> run) throws Exception {
         long startNs = System.nanoTime();
         List<SeedResult> results = runInParallel(range.seeds().filter(SimulatorSeedsTest::shouldRunSeed), run);
-        System.out.println(name + ": " + SeedResult.formatSummary(results, (System.nanoTime() - startNs) / 1e6));
-        assertThat(SeedResult.formatFailures(results)).isEmpty();
+        System.out.println(name + ": " + SeedResults.formatSummary(results, (System.nanoTime() - startNs) / 1e6));
+        assertThat(SeedResults.formatFailures(results)).isEmpty();
     }
 
     @Test

@@ -12,6 +12,7 @@ import kvctl.raft.Entry;
 import kvctl.raft.Invariant;
 import kvctl.raft.StateMachine;
 import kvctl.storage.GroupTables;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -246,7 +247,7 @@ public final class Controller implements StateMachine {
         int remaining = state.remainingMoveCount();
         if (remaining > 0) {
             return conflictRejection("Configuration " + number + " still has " + remaining + " of "
-                    + ShardMoveExplainer.formatCountWithNoun(state.totalMoveCount(), "move") + " to finish. Wait for "
+                    + Words.formatCount(state.totalMoveCount(), "move") + " to finish. Wait for "
                     + (remaining == 1 ? "it" : "them") + " with kvctl wait migrated, then try again.");
         }
         return decision;

@@ -84,10 +84,6 @@ final class ControllerState {
     }
 
     @Nullable
-    Configuration previousConfiguration() {
-        return previous;
-    }
-
     Configuration latestConfiguration() {
         return latest;
     }

@@ -5,6 +5,7 @@ import java.util.stream.Collectors;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
+import kvctl.text.Words;
 
 /**
  * Builds the one-line explanation of why a configuration change needs its shard moves. The controller stores this text
@@ -33,31 +34,31 @@ final class ShardMoveExplainer {
         if (after.placement().isRing()) {
             return explainRingChange(before, after, size);
         }
-        String suffix = ": " + formatCountWithNoun(size, "move") + (size == 1 ? " is" : " are") + " the fewest.";
+        String suffix = ": " + Words.formatCount(size, "move") + (size == 1 ? " is" : " are") + " the fewest.";
         if (moves.stream().allMatch(move -> move.fromGroupId() == ShardMap.NO_GROUP)) {
-            return formatCountWithNoun(size, "shard") + (size == 1 ? " has" : " have") + " no group yet" + suffix;
+            return Words.formatCount(size, "shard") + (size == 1 ? " has" : " have") + " no group yet" + suffix;
         }
         List<Configuration.Group> leaving = groupsMissingFrom(after, before.groups());
         if (moves.stream().allMatch(move -> after.group(move.fromGroupId()) == null)) {
             return formatGroupNames(leaving) + (leaving.size() == 1 ? " leaves " : " leave ")
-                    + formatCountWithNoun(size, "shard") + " that must go to others" + suffix;
+                    + Words.formatCount(size, "shard") + " that must go to others" + suffix;
         }
         List<Configuration.Group> joining = groupsMissingFrom(before, after.groups());
         if (size == minShardsOwnedBy(joining, after)) {
-            return formatGroupNames(joining) + " must get " + formatCountWithNoun(size, "shard") + " and can have "
+            return formatGroupNames(joining) + " must get " + Words.formatCount(size, "shard") + " and can have "
                     + (size == 1 ? "it" : "them") + " only from others" + suffix;
         }
         int shards = before.shardGroups().length;
-        return "In a balanced configuration " + (shards - size) + " of " + formatCountWithNoun(shards, "shard")
+        return "In a balanced configuration " + (shards - size) + " of " + Words.formatCount(shards, "shard")
                 + " can stay where they are, not more" + suffix;
     }
 
     private static String explainRingChange(Configuration before, Configuration after, int moves) {
         List<Configuration.Group> joining = groupsMissingFrom(before, after.groups());
-        String shards = formatCountWithNoun(moves, "shard");
+        String shards = Words.formatCount(moves, "shard");
         int pins = after.pinnedShards().size();
         String pinned =
-                pins == 0 ? "" : " " + formatCountWithNoun(pins, "pinned shard") + (pins == 1 ? " stays." : " stay.");
+                pins == 0 ? "" : " " + Words.formatCount(pins, "pinned shard") + (pins == 1 ? " stays." : " stay.");
         return joining.isEmpty()
                 ? "The ring gives " + shards + " of " + formatGroupNames(groupsMissingFrom(after, before.groups()))
                         + " to the next groups clockwise; no others move." + pinned
@@ -98,9 +99,5 @@ final class ShardMoveExplainer {
             return groups.size() + " groups";
         }
         return groups.stream().map(Configuration.Group::name).collect(Collectors.joining(" and "));
-    }
-
-    static String formatCountWithNoun(int number, String noun) {
-        return number + " " + noun + (number == 1 ? "" : "s");
     }
 }

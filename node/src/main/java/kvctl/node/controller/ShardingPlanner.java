@@ -10,6 +10,7 @@ import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.HashRing;
 import kvctl.protocol.ShardMap;
+import kvctl.text.Words;
 
 /** Validates a join, leave or move and computes the next configuration. The result depends only on the arguments. */
 final class ShardingPlanner {
@@ -118,7 +119,7 @@ final class ShardingPlanner {
         }
         InvalidChangeException.throwUnless(
                 !groups.isEmpty() || owned == 0,
-                "No group is left to take " + ShardMoveExplainer.formatCountWithNoun(owned, "shard") + " from "
+                "No group is left to take " + Words.formatCount(owned, "shard") + " from "
                         + formatGroupNames(latest.groups()) + "; join another group first.");
         return rebalance(groups);
     }

@@ -4,14 +4,19 @@ import java.math.BigDecimal;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.function.ToLongBiFunction;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import kvctl.node.loop.NodeMetrics;
-import kvctl.node.server.HostMonitor;
+import kvctl.node.loop.NodeMetrics.CountedEvent;
+import kvctl.node.server.HostMonitor.ResourceUsage;
 import kvctl.protocol.BuildInfo;
 import kvctl.protocol.MemoryUsage;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.NodeStatus.Replica;
 import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -24,9 +29,156 @@ import org.jspecify.annotations.Nullable;
 /** Formats a node's metrics in the Prometheus text exposition format. */
 final class PrometheusFormatter {
     private static final String COUNTER = "counter";
-    private static final String GAUGE = "gauge";
+    private static final String HISTOGRAM = "histogram";
 
-    private final StringBuilder text = new StringBuilder();
+    /** All metrics, in the order of the output. Names that start with {@code process} follow Prometheus's conventions. */
+    private static final List<Family> FAMILIES = List.of(
+            new Family(
+                    "kvctl_requests_total",
+                    COUNTER,
+                    "Answered requests, by result.",
+                    (s, out) -> s.metrics
+                            .responseCounts()
+                            .forEach(each -> out.write(each.count(), "kind", each.kind(), "outcome", each.outcome()))),
+            new Family(
+                    "kvctl_request_seconds", HISTOGRAM, "Time from a request's arrival to its response.", (s, out) -> {
+                        out.writeHistogram(s.metrics.readLatency(), "kind", "read");
+                        out.writeHistogram(s.metrics.writeLatency(), "kind", "write");
+                    }),
+            new Family(
+                    "kvctl_commit_seconds",
+                    HISTOGRAM,
+                    "Duration of durable commits; each is one disk sync for all groups.",
+                    (s, out) -> out.writeHistogram(s.metrics.storageCommitLatency())),
+            gauge("kvctl_waiting_requests", "Requests queued for the node's main loop.", s -> s.queuedRequests),
+            gauge(
+                    "kvctl_unread_answer_bytes",
+                    "Bytes of responses that clients have not read yet.",
+                    s -> s.unreadResponseBytes),
+            gauges(
+                    "kvctl_connections",
+                    "Open connections.",
+                    (s, out) -> s.connections.forEach((protocol, count) -> out.write(count, "protocol", protocol))),
+            gauge(
+                    "kvctl_connections_limit",
+                    "Limit on client connections, from the heap and the limit on open files.",
+                    s -> s.maxConnections),
+            gauges("kvctl_node_info", "Names of the node and its cluster.", PrometheusFormatter::writeNodeInfo),
+            gauge("kvctl_uptime_seconds", "Time since the process started.", s -> s.status.uptimeMs() / 1000),
+            gauge("kvctl_resident_bytes", "Resident memory of the process.", s -> s.status.rssBytes()),
+            gauge("kvctl_heap_bytes", "Java heap in use.", s -> s.heapBytes),
+            gauge("kvctl_data_bytes", "Size of the data directory.", s -> s.status.dataBytes()),
+            gauge(
+                    "kvctl_store_bytes",
+                    "Size of logs and tables, including what is no longer in use.",
+                    s -> s.status.store().bytes()),
+            gauge(
+                    "kvctl_store_free_bytes",
+                    "Space that is left for data.",
+                    s -> s.status.store().freeBytes()),
+            flag(
+                    "kvctl_store_full",
+                    "1 while the node has too little free space for writes.",
+                    s -> s.status.store().isFull()),
+            gauge(
+                    "kvctl_faults",
+                    "Active injected faults.",
+                    s -> s.status.faults().size()),
+            gauge(
+                    "kvctl_sessions",
+                    "Client sessions and idempotency keys that the node's replicas remember.",
+                    s -> s.metrics.sessionCount()),
+            counter(
+                    "kvctl_leader_changes_total",
+                    "Times that a group on this node gained or lost a leader.",
+                    CountedEvent.LEADER_CHANGED),
+            counter("kvctl_log_cuts_total", "Log compactions after a snapshot.", CountedEvent.LOG_COMPACTED),
+            counter(
+                    "kvctl_snapshots_received_total",
+                    "Snapshots received from other nodes.",
+                    CountedEvent.SNAPSHOT_RECEIVED),
+            perShare("kvctl_memory_limit_bytes", "Size of a share of the memory budget.", MemoryUsage::limitBytes),
+            perShare("kvctl_memory_used_bytes", "Current use of a share of the memory budget.", MemoryUsage::usedBytes),
+            perShare(
+                    "kvctl_memory_peak_bytes",
+                    "Highest use of a share since the node started.",
+                    MemoryUsage::peakBytes),
+            gauges(
+                    "kvctl_build_info",
+                    "The release that the node runs, and its commit.",
+                    (s, out) -> out.write(1, "version", s.host.build.version(), "commit", s.host.build.commit())),
+            gauges(
+                            "kvctl_certificate_end_timestamp_seconds",
+                            "Expiry time of the certificates that the node uses.",
+                            PrometheusFormatter::writeCertificateExpiry)
+                    .onlyIf(s -> s.host.certificateExpiry != null),
+            cpuTime("process_cpu_seconds_total", "User and system CPU time.", ResourceUsage::cpuTimeMs),
+            cpuTime("kvctl_gc_seconds_total", "Time spent in garbage collection.", ResourceUsage::gcTimeMs),
+            fileCount("process_open_fds", "Open files and sockets.", ResourceUsage::openFiles),
+            fileCount("process_max_fds", "Limit of open files and sockets.", ResourceUsage::maxOpenFiles),
+            new Family(
+                    "kvctl_pause_seconds",
+                    HISTOGRAM,
+                    "Pauses of the node's main loop that were longer than 0.2 s.",
+                    (s, out) -> out.writeHistogram(s.metrics.loopStallHistogram())),
+            flag(
+                    "kvctl_disk_slow",
+                    "1 while the node's disk is much slower than those of its peers.",
+                    s -> s.status.hasSlowDisk()),
+            gauge(
+                    "kvctl_last_backup_timestamp_seconds",
+                    "Completion time of the last backup; 0 if the node knows of none.",
+                    s -> s.host.lastBackupMs / 1000),
+            gauges(
+                    "kvctl_raft_role",
+                    "1 for the role that this node has in the group.",
+                    (s, out) -> s.status.replicas().forEach(r -> out.write(1, "group", r.group(), "role", r.role()))),
+            gauges(
+                    "kvctl_raft_copying",
+                    "1 while the replica copies the group's data from the others.",
+                    (s, out) -> s.status
+                            .replicas()
+                            .forEach(r -> out.write(s.needsDataCopy(r) ? 1 : 0, "group", r.group()))),
+            perReplica("kvctl_raft_is_leader", "1 if this node leads the group.", r -> r.is(Role.LEADER) ? 1 : 0),
+            perReplica(
+                    "kvctl_raft_knows_leader",
+                    "0 while the group's leader is unknown.",
+                    r -> r.leaderId() == 0 ? 0 : 1),
+            perReplica("kvctl_raft_term", "Current term.", Replica::term),
+            perReplica("kvctl_raft_commit_index", "Index of the last committed entry.", Replica::commitIndex),
+            perReplica("kvctl_raft_applied_index", "Index of the last applied entry.", Replica::lastApplied),
+            perReplica("kvctl_raft_last_index", "Index of the last log entry.", Replica::lastLogIndex),
+            perReplica("kvctl_raft_log_bytes", "Size of the log since the last snapshot.", Replica::logBytes),
+            perReplica(
+                    "kvctl_keys",
+                    "Number of keys in the group's shards; an estimate during heavy writes.",
+                    Replica::keys),
+            gauges(
+                    "kvctl_raft_follower_lag",
+                    "Entries by which a follower lags, according to its leader.",
+                    PrometheusFormatter::writeFollowerLag),
+            perGroup(
+                    "kvctl_group_can_lose",
+                    "Node failures that the group can still tolerate, as seen from this node; if negative,"
+                            + " that many nodes must return.",
+                    (s, group) -> QuorumHealth.of(group, s.replicasByNodeId(group.groupId()), List.of())
+                            .tolerableFailures()),
+            perGroup(
+                    "kvctl_group_nodes",
+                    "Configured number of nodes in the group.",
+                    (s, group) -> group.nodeIds().size()),
+            perPeer("kvctl_peer_connected", "1 while this node is connected to the peer.", Vitals.Link::isUp),
+            perPeer(
+                    "kvctl_peer_refused",
+                    "1 while the peer responds, but one side rejects the other's certificate, token or identity.",
+                    link -> !link.refusal().isEmpty()),
+            gauges(
+                    "kvctl_shards",
+                    "Shards of the replicas on this node, by state; all but the serving ones are moving.",
+                    PrometheusFormatter::writeShardCounts));
+
+    private final StringBuilder text;
+    private final String familyName;
 
     /**
      * The state of a node from which its metrics are computed.
@@ -51,8 +203,8 @@ final class PrometheusFormatter {
             PeerInfo peerInfo,
             HostInfo host) {
         /** Returns a group's replicas on this node and on the peers that responded, by node id. */
-        Map<Integer, NodeStatus.Replica> replicasByNodeId(int groupId) {
-            Map<Integer, NodeStatus.Replica> replicas = new TreeMap<>();
+        Map<Integer, Replica> replicasByNodeId(int groupId) {
+            Map<Integer, Replica> replicas = new TreeMap<>();
             Stream.concat(Stream.of(status), peerInfo.statuses().stream())
                     .forEach(node -> node.replicas().stream()
                             .filter(replica -> replica.groupId() == groupId)
@@ -64,8 +216,8 @@ final class PrometheusFormatter {
          * Returns whether the local replica must still copy its group's data before it is useful: it is recovering, is
          * a learner or needs a snapshot.
          */
-        boolean needsDataCopy(NodeStatus.Replica local) {
-            Map<Integer, NodeStatus.Replica> all = replicasByNodeId(local.groupId());
+        boolean needsDataCopy(Replica local) {
+            Map<Integer, Replica> all = replicasByNodeId(local.groupId());
             Integer leader = Voice.leader(all);
             return local.is(Role.FORGETFUL)
                     || local.is(Role.LEARNER)
@@ -88,322 +240,125 @@ final class PrometheusFormatter {
      * @param lastBackupMs when the last backup completed, or 0 if none is known
      * @param certificateExpiry when the certificates expire, or null if TLS is disabled
      */
-    record HostInfo(
-            HostMonitor.ResourceUsage usage,
-            long lastBackupMs,
-            Tls.@Nullable Ends certificateExpiry,
-            BuildInfo build) {}
+    record HostInfo(ResourceUsage usage, long lastBackupMs, Tls.@Nullable Ends certificateExpiry, BuildInfo build) {}
+
+    /** A metric family, whose header and samples are written if the node can measure it. */
+    private record Family(String name, String type, String help, Samples samples, Predicate<MetricsSnapshot> isKnown) {
+        Family(String name, String type, String help, Samples samples) {
+            this(name, type, help, samples, s -> true);
+        }
+
+        Family onlyIf(Predicate<MetricsSnapshot> condition) {
+            return new Family(name, type, help, samples, condition);
+        }
+    }
+
+    /** Writes the samples of one family. */
+    private interface Samples {
+        void write(MetricsSnapshot snapshot, PrometheusFormatter out);
+    }
+
+    private PrometheusFormatter(StringBuilder text, String familyName) {
+        this.text = text;
+        this.familyName = familyName;
+    }
 
     static String format(MetricsSnapshot snapshot) {
-        PrometheusFormatter out = new PrometheusFormatter();
-        out.writeRequestMetrics(snapshot);
-        out.writeNodeMetrics(snapshot);
-        out.writeMemoryMetrics(snapshot.memory());
-        out.writeHostMetrics(snapshot);
-        out.writeReplicaMetrics(snapshot);
-        out.writePeerMetrics(snapshot);
-        out.writeShardMetrics(snapshot);
-        return out.text.toString();
-    }
-
-    private void writeRequestMetrics(MetricsSnapshot snapshot) {
-        NodeMetrics metrics = snapshot.metrics();
-        writeFamilyHeader("kvctl_requests_total", COUNTER, "Answered requests, by result.");
-        for (NodeMetrics.ResponseCount each : metrics.responseCounts()) {
-            writeSampleNameAndLabels("kvctl_requests_total", "kind", each.kind(), "outcome", each.outcome())
-                    .writeSampleValue(each.count());
+        StringBuilder text = new StringBuilder();
+        for (Family family : FAMILIES) {
+            if (family.isKnown.test(snapshot)) {
+                text.append(
+                        "# HELP %s %s\n# TYPE %s %s\n".formatted(family.name, family.help, family.name, family.type));
+                family.samples.write(snapshot, new PrometheusFormatter(text, family.name));
+            }
         }
-        writeFamilyHeader("kvctl_request_seconds", "histogram", "Time from a request's arrival to its response.");
-        writeHistogram("kvctl_request_seconds", metrics.readLatency(), "kind", "read");
-        writeHistogram("kvctl_request_seconds", metrics.writeLatency(), "kind", "write");
-        writeFamilyHeader(
-                "kvctl_commit_seconds",
-                "histogram",
-                "Duration of durable commits; each is one disk sync for all groups.");
-        writeHistogram("kvctl_commit_seconds", metrics.storageCommitLatency());
-        writeFamilyHeader("kvctl_waiting_requests", GAUGE, "Requests queued for the node's main loop.");
-        writeSampleNameAndLabels("kvctl_waiting_requests").writeSampleValue(snapshot.queuedRequests());
-        writeFamilyHeader("kvctl_unread_answer_bytes", GAUGE, "Bytes of responses that clients have not read yet.");
-        writeSampleNameAndLabels("kvctl_unread_answer_bytes").writeSampleValue(snapshot.unreadResponseBytes());
-        writeFamilyHeader("kvctl_connections", GAUGE, "Open connections.");
-        snapshot.connections()
-                .forEach((protocol, count) -> writeSampleNameAndLabels("kvctl_connections", "protocol", protocol)
-                        .writeSampleValue(count));
-        writeMetric(
-                "kvctl_connections_limit",
-                GAUGE,
-                "Limit on client connections, from the heap and the limit on open files.",
-                snapshot.maxConnections());
+        return text.toString();
     }
 
-    private void writeMemoryMetrics(List<MemoryUsage> shares) {
-        writeByShare(
-                "kvctl_memory_limit_bytes", "Size of a share of the memory budget.", shares, MemoryUsage::limitBytes);
-        writeByShare(
-                "kvctl_memory_used_bytes",
-                "Current use of a share of the memory budget.",
-                shares,
-                MemoryUsage::usedBytes);
-        writeByShare(
-                "kvctl_memory_peak_bytes",
-                "Highest use of a share since the node started.",
-                shares,
-                MemoryUsage::peakBytes);
+    private static Family gauges(String name, String help, Samples samples) {
+        return new Family(name, "gauge", help, samples);
     }
 
-    private void writeByShare(String name, String help, List<MemoryUsage> shares, ToLongFunction<MemoryUsage> value) {
-        writeFamilyHeader(name, GAUGE, help);
-        shares.forEach(each ->
-                writeSampleNameAndLabels(name, "share", each.share()).writeSampleValue(value.applyAsLong(each)));
+    private static Family gauge(String name, String help, ToLongFunction<MetricsSnapshot> value) {
+        return gauges(name, help, (s, out) -> out.write(value.applyAsLong(s)));
     }
 
-    private void writeNodeMetrics(MetricsSnapshot snapshot) {
-        NodeStatus status = snapshot.status();
-        writeFamilyHeader("kvctl_node_info", GAUGE, "Names of the node and its cluster.");
-        writeSampleNameAndLabels(
-                        "kvctl_node_info",
-                        "name",
-                        status.name(),
-                        "id",
-                        Integer.toString(status.nodeId()),
-                        "cluster_id",
-                        snapshot.peerInfo().map().clusterId())
-                .writeSampleValue(1);
-        writeMetric("kvctl_uptime_seconds", GAUGE, "Time since the process started.", status.uptimeMs() / 1000);
-        writeMetric("kvctl_resident_bytes", GAUGE, "Resident memory of the process.", status.rssBytes());
-        writeMetric("kvctl_heap_bytes", GAUGE, "Java heap in use.", snapshot.heapBytes());
-        writeMetric("kvctl_data_bytes", GAUGE, "Size of the data directory.", status.dataBytes());
-        writeMetric(
-                "kvctl_store_bytes",
-                GAUGE,
-                "Size of logs and tables, including what is no longer in use.",
-                status.store().bytes());
-        writeMetric(
-                "kvctl_store_free_bytes",
-                GAUGE,
-                "Space that is left for data.",
-                status.store().freeBytes());
-        writeMetric(
-                "kvctl_store_full",
-                GAUGE,
-                "1 while the node has too little free space for writes.",
-                status.store().isFull() ? 1 : 0);
-        writeMetric(
-                "kvctl_faults",
-                GAUGE,
-                "Active injected faults.",
-                status.faults().size());
-        NodeMetrics metrics = snapshot.metrics();
-        writeMetric(
-                "kvctl_sessions",
-                GAUGE,
-                "Client sessions and idempotency keys that the node's replicas remember.",
-                metrics.sessionCount());
-        writeMetric(
-                "kvctl_leader_changes_total",
-                COUNTER,
-                "Times that a group on this node gained or lost a leader.",
-                metrics.eventCount(NodeMetrics.CountedEvent.LEADER_CHANGED));
-        writeMetric(
-                "kvctl_log_cuts_total",
-                COUNTER,
-                "Log compactions after a snapshot.",
-                metrics.eventCount(NodeMetrics.CountedEvent.LOG_COMPACTED));
-        writeMetric(
-                "kvctl_snapshots_received_total",
-                COUNTER,
-                "Snapshots received from other nodes.",
-                metrics.eventCount(NodeMetrics.CountedEvent.SNAPSHOT_RECEIVED));
+    private static Family flag(String name, String help, Predicate<MetricsSnapshot> isSet) {
+        return gauge(name, help, s -> isSet.test(s) ? 1 : 0);
     }
 
-    /**
-     * Writes the metrics about the build, certificates, process, disk and backups. Names that start with
-     * {@code process} follow the conventions of the official Prometheus client libraries.
-     */
-    private void writeHostMetrics(MetricsSnapshot snapshot) {
-        BuildInfo build = snapshot.host().build();
-        writeFamilyHeader("kvctl_build_info", GAUGE, "The release that the node runs, and its commit.");
-        writeSampleNameAndLabels("kvctl_build_info", "version", build.version(), "commit", build.commit())
-                .writeSampleValue(1);
-        Tls.Ends certificateExpiry = snapshot.host().certificateExpiry();
-        if (certificateExpiry != null) {
-            String name = "kvctl_certificate_end_timestamp_seconds";
-            writeFamilyHeader(name, GAUGE, "Expiry time of the certificates that the node uses.");
-            writeSampleNameAndLabels(name, "certificate", "node")
-                    .writeSampleValue(certificateExpiry.certificateMs() / 1000);
-            writeSampleNameAndLabels(name, "certificate", "authority")
-                    .writeSampleValue(certificateExpiry.authorityMs() / 1000);
-        }
-        HostMonitor.ResourceUsage usage = snapshot.host().usage();
-        if (usage.cpuTimeMs() > 0) {
-            writeSecondsMetric("process_cpu_seconds_total", COUNTER, "User and system CPU time.", usage.cpuTimeMs());
-            writeSecondsMetric(
-                    "kvctl_gc_seconds_total", COUNTER, "Time spent in garbage collection.", usage.gcTimeMs());
-        }
-        if (usage.maxOpenFiles() > 0) {
-            writeMetric("process_open_fds", GAUGE, "Open files and sockets.", usage.openFiles());
-            writeMetric("process_max_fds", GAUGE, "Limit of open files and sockets.", usage.maxOpenFiles());
-        }
-        writeFamilyHeader(
-                "kvctl_pause_seconds", "histogram", "Pauses of the node's main loop that were longer than 0.2 s.");
-        writeHistogram("kvctl_pause_seconds", snapshot.metrics().loopStallHistogram());
-        writeMetric(
-                "kvctl_disk_slow",
-                GAUGE,
-                "1 while the node's disk is much slower than those of its peers.",
-                snapshot.status().hasSlowDisk() ? 1 : 0);
-        writeMetric(
-                "kvctl_last_backup_timestamp_seconds",
-                GAUGE,
-                "Completion time of the last backup; 0 if the node knows of none.",
-                snapshot.host().lastBackupMs() / 1000);
+    private static Family counter(String name, String help, CountedEvent event) {
+        return new Family(name, COUNTER, help, (s, out) -> out.write(s.metrics.eventCount(event)));
     }
 
-    private void writePeerMetrics(MetricsSnapshot snapshot) {
-        writeFamilyHeader(
-                "kvctl_group_can_lose",
-                GAUGE,
-                "Node failures that the group can still tolerate, as seen from this node; if negative,"
-                        + " that many nodes must return.");
-        List<ShardMap.Group> groups = snapshot.peerInfo().map().groups().stream()
-                .filter(group -> group.nodeIds().contains(snapshot.status().nodeId()))
-                .toList();
-        for (ShardMap.Group group : groups) {
-            QuorumHealth quorum = QuorumHealth.of(group, snapshot.replicasByNodeId(group.groupId()), List.of());
-            writeSampleNameAndLabels("kvctl_group_can_lose", "group", group.name())
-                    .writeSampleValue(quorum.tolerableFailures());
-        }
-        writeFamilyHeader("kvctl_group_nodes", GAUGE, "Configured number of nodes in the group.");
-        groups.forEach(group -> writeSampleNameAndLabels("kvctl_group_nodes", "group", group.name())
-                .writeSampleValue(group.nodeIds().size()));
-        List<Vitals.Link> links = snapshot.peerInfo().links();
-        writeFamilyHeader("kvctl_peer_connected", GAUGE, "1 while this node is connected to the peer.");
-        links.forEach(link -> writeSampleNameAndLabels("kvctl_peer_connected", "peer", link.peer())
-                .writeSampleValue(link.isUp() ? 1 : 0));
-        writeFamilyHeader(
-                "kvctl_peer_refused",
-                GAUGE,
-                "1 while the peer responds, but one side rejects the other's certificate, token or" + " identity.");
-        links.forEach(link -> writeSampleNameAndLabels("kvctl_peer_refused", "peer", link.peer())
-                .writeSampleValue(link.refusal().isEmpty() ? 0 : 1));
+    private static Family cpuTime(String name, String help, ToLongFunction<ResourceUsage> ms) {
+        Samples seconds = (s, out) -> out.writeSample("", formatDecimal(ms.applyAsLong(s.host.usage) / 1000.0));
+        return new Family(name, COUNTER, help, seconds, s -> s.host.usage.cpuTimeMs() > 0);
     }
 
-    /** Extracts the value of one metric from a replica's status. */
-    private interface ReplicaMetric {
-        long value(NodeStatus.Replica replica);
+    private static Family fileCount(String name, String help, ToLongFunction<ResourceUsage> value) {
+        return gauge(name, help, s -> value.applyAsLong(s.host.usage)).onlyIf(s -> s.host.usage.maxOpenFiles() > 0);
     }
 
-    private void writeReplicaMetrics(MetricsSnapshot snapshot) {
-        NodeStatus status = snapshot.status();
-        writeFamilyHeader("kvctl_raft_role", GAUGE, "1 for the role that this node has in the group.");
-        status.replicas()
-                .forEach(r -> writeSampleNameAndLabels("kvctl_raft_role", "group", r.group(), "role", r.role())
-                        .writeSampleValue(1));
-        writePerReplicaMetric(
-                status,
-                "kvctl_raft_copying",
-                GAUGE,
-                "1 while the replica copies the group's data from the others.",
-                r -> snapshot.needsDataCopy(r) ? 1 : 0);
-        writePerReplicaMetric(
-                status,
-                "kvctl_raft_is_leader",
-                GAUGE,
-                "1 if this node leads the group.",
-                r -> r.is(Role.LEADER) ? 1 : 0);
-        writePerReplicaMetric(
-                status,
-                "kvctl_raft_knows_leader",
-                GAUGE,
-                "0 while the group's leader is unknown.",
-                r -> r.leaderId() == 0 ? 0 : 1);
-        writePerReplicaMetric(status, "kvctl_raft_term", GAUGE, "Current term.", NodeStatus.Replica::term);
-        writePerReplicaMetric(
-                status,
-                "kvctl_raft_commit_index",
-                GAUGE,
-                "Index of the last committed entry.",
-                NodeStatus.Replica::commitIndex);
-        writePerReplicaMetric(
-                status,
-                "kvctl_raft_applied_index",
-                GAUGE,
-                "Index of the last applied entry.",
-                NodeStatus.Replica::lastApplied);
-        writePerReplicaMetric(
-                status,
-                "kvctl_raft_last_index",
-                GAUGE,
-                "Index of the last log entry.",
-                NodeStatus.Replica::lastLogIndex);
-        writePerReplicaMetric(
-                status,
-                "kvctl_raft_log_bytes",
-                GAUGE,
-                "Size of the log since the last snapshot.",
-                NodeStatus.Replica::logBytes);
-        writePerReplicaMetric(
-                status,
-                "kvctl_keys",
-                GAUGE,
-                "Number of keys in the group's shards; an estimate during heavy writes.",
-                NodeStatus.Replica::keys);
-        writeFollowerLag(snapshot);
+    private static Family perShare(String name, String help, ToLongFunction<MemoryUsage> value) {
+        return gauges(
+                name,
+                help,
+                (s, out) -> s.memory.forEach(each -> out.write(value.applyAsLong(each), "share", each.share())));
     }
 
-    private void writeFollowerLag(MetricsSnapshot snapshot) {
-        NodeStatus status = snapshot.status();
-        writeFamilyHeader(
-                "kvctl_raft_follower_lag", GAUGE, "Entries by which a follower lags, according to its leader.");
-        for (NodeStatus.Replica replica : status.replicas()) {
+    private static Family perReplica(String name, String help, ToLongFunction<Replica> value) {
+        return gauges(
+                name,
+                help,
+                (s, out) -> s.status.replicas().forEach(r -> out.write(value.applyAsLong(r), "group", r.group())));
+    }
+
+    private static Family perGroup(String name, String help, ToLongBiFunction<MetricsSnapshot, ShardMap.Group> value) {
+        return gauges(
+                name,
+                help,
+                (s, out) -> s.peerInfo.map.groups().stream()
+                        .filter(group -> group.nodeIds().contains(s.status.nodeId()))
+                        .forEach(group -> out.write(value.applyAsLong(s, group), "group", group.name())));
+    }
+
+    private static Family perPeer(String name, String help, Predicate<Vitals.Link> isSet) {
+        return gauges(
+                name,
+                help,
+                (s, out) -> s.peerInfo.links.forEach(link -> out.write(isSet.test(link) ? 1 : 0, "peer", link.peer())));
+    }
+
+    private static void writeNodeInfo(MetricsSnapshot snapshot, PrometheusFormatter out) {
+        String id = Integer.toString(snapshot.status.nodeId());
+        out.write(1, "name", snapshot.status.name(), "id", id, "cluster_id", snapshot.peerInfo.map.clusterId());
+    }
+
+    private static void writeCertificateExpiry(MetricsSnapshot snapshot, PrometheusFormatter out) {
+        Tls.Ends expiry = Objects.requireNonNull(snapshot.host.certificateExpiry);
+        out.write(expiry.certificateMs() / 1000, "certificate", "node");
+        out.write(expiry.authorityMs() / 1000, "certificate", "authority");
+    }
+
+    private static void writeFollowerLag(MetricsSnapshot snapshot, PrometheusFormatter out) {
+        for (Replica replica : snapshot.status.replicas()) {
             for (NodeStatus.Peer peer : replica.peers()) {
-                writeSampleNameAndLabels(
-                                "kvctl_raft_follower_lag",
-                                "group",
-                                replica.group(),
-                                "follower",
-                                Integer.toString(peer.nodeId()),
-                                "follower_name",
-                                snapshot.peerInfo().map().nodeName(peer.nodeId()))
-                        .writeSampleValue(replica.lastLogIndex() - peer.matchIndex());
+                long lag = replica.lastLogIndex() - peer.matchIndex();
+                String id = Integer.toString(peer.nodeId());
+                String name = snapshot.peerInfo.map.nodeName(peer.nodeId());
+                out.write(lag, "group", replica.group(), "follower", id, "follower_name", name);
             }
         }
     }
 
-    private void writePerReplicaMetric(NodeStatus status, String name, String type, String help, ReplicaMetric metric) {
-        writeFamilyHeader(name, type, help);
-        for (NodeStatus.Replica replica : status.replicas()) {
-            writeSampleNameAndLabels(name, "group", replica.group()).writeSampleValue(metric.value(replica));
-        }
-    }
-
-    private void writeShardMetrics(MetricsSnapshot snapshot) {
-        writeFamilyHeader(
-                "kvctl_shards",
-                GAUGE,
-                "Shards of the replicas on this node, by state; all but the serving ones are " + "moving.");
+    private static void writeShardCounts(MetricsSnapshot snapshot, PrometheusFormatter out) {
         Map<String, Integer> states = new TreeMap<>(Map.of("serving", 0, "copying", 0, "frozen", 0, "receiving", 0));
-        snapshot.shards().forEach(shard -> states.merge(shard.state(), 1, Integer::sum));
-        states.forEach((state, count) ->
-                writeSampleNameAndLabels("kvctl_shards", "state", state).writeSampleValue(count));
+        snapshot.shards.forEach(shard -> states.merge(shard.state(), 1, Integer::sum));
+        states.forEach((state, count) -> out.write(count, "state", state));
     }
 
-    private void writeMetric(String name, String type, String help, long value) {
-        writeFamilyHeader(name, type, help);
-        writeSampleNameAndLabels(name).writeSampleValue(value);
-    }
-
-    private void writeSecondsMetric(String name, String type, String help, long ms) {
-        writeFamilyHeader(name, type, help);
-        writeSampleNameAndLabels(name);
-        text.append(formatDecimal(ms / 1000.0)).append('\n');
-    }
-
-    private void writeFamilyHeader(String name, String type, String help) {
-        text.append("# HELP %s %s\n# TYPE %s %s\n".formatted(name, help, name, type));
-    }
-
-    private void writeHistogram(String name, NodeMetrics.LatencyHistogram histogram, String... labels) {
+    private void writeHistogram(NodeMetrics.LatencyHistogram histogram, String... labels) {
         long[] counts = histogram.bucketCounts();
         long sum = 0;
         for (int i = 0; i < counts.length; i++) {
@@ -414,23 +369,23 @@ final class PrometheusFormatter {
             String[] all = Arrays.copyOf(labels, labels.length + 2);
             all[labels.length] = "le";
             all[labels.length + 1] = upperBound;
-            writeSampleNameAndLabels(name + "_bucket", all).writeSampleValue(sum);
+            writeSample("_bucket", Long.toString(sum), all);
         }
-        writeSampleNameAndLabels(name + "_sum", labels);
-        text.append(histogram.sumSeconds()).append('\n');
-        writeSampleNameAndLabels(name + "_count", labels).writeSampleValue(sum);
+        writeSample("_sum", String.valueOf(histogram.sumSeconds()), labels);
+        writeSample("_count", Long.toString(sum), labels);
     }
 
     private static String formatDecimal(double number) {
         return BigDecimal.valueOf(number).stripTrailingZeros().toPlainString();
     }
 
-    /**
-     * Writes the name and labels of a sample, whose value must follow. {@code labels} alternates between names and
-     * values.
-     */
-    private PrometheusFormatter writeSampleNameAndLabels(String name, String... labels) {
-        text.append(name);
+    private void write(long value, String... labels) {
+        writeSample("", Long.toString(value), labels);
+    }
+
+    /** Writes one sample of the family. {@code labels} alternates between names and values. */
+    private void writeSample(String suffix, String value, String... labels) {
+        text.append(familyName).append(suffix);
         for (int i = 0; i < labels.length; i += 2) {
             text.append(i == 0 ? '{' : ',')
                     .append(labels[i])
@@ -441,11 +396,6 @@ final class PrometheusFormatter {
                             .replace("\n", "\\n"))
                     .append('"');
         }
-        text.append(labels.length == 0 ? " " : "} ");
-        return this;
-    }
-
-    private void writeSampleValue(long value) {
-        text.append(value).append('\n');
+        text.append(labels.length == 0 ? " " : "} ").append(value).append('\n');
     }
 }

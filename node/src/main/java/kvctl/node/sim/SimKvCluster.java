@@ -440,10 +440,6 @@ public final class SimKvCluster {
         return new Change.Join(List.of(new Change.NewGroup(name, List.of(nodeIds), 1)));
     }
 
-    public static Change newLeaveGroupChange(String... names) {
-        return new Change.Leave(List.of(names));
-    }
-
     /**
      * Retries a configuration change until the controller has committed it. Its shard migrations may still be running
      * when this method returns.
@@ -635,14 +631,6 @@ public final class SimKvCluster {
             hashCache.put(key, cached);
         }
         return cached.hash;
-    }
-
-    /** Returns the total number of bytes stored by all nodes that are up. */
-    public long totalDiskUsageBytes() {
-        return servers.values().stream()
-                .filter(SimServer::isUp)
-                .mapToLong(server -> server.storage().diskUsage().bytes())
-                .sum();
     }
 
     @Override

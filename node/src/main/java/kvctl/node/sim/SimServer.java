@@ -139,10 +139,6 @@ public final class SimServer extends SimProcess {
         this.diskIncarnation = nodeId;
     }
 
-    public String address() {
-        return self.address();
-    }
-
     MemoryBudget memoryBudget() {
         return memoryBudget;
     }

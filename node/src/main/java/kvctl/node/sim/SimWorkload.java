@@ -250,14 +250,6 @@ public final class SimWorkload {
                 recorder.put(clients.get(0).kv(), ++lastProcessId, toLatin1Bytes(key), toLatin1Bytes(value)));
     }
 
-    /**
-     * Appends a new unique element to the key's value using the first client, and records the operation in the history
-     * under a new process id.
-     */
-    public CompletableFuture<Result> append(String key) {
-        return append(key, nextAppendElement(clients.get(0).clientId()));
-    }
-
     /** Sends an append through the first client and records it in the history under a new process id. */
     public CompletableFuture<Result> append(String key, String value) {
         return countOutcomeWhenComplete(

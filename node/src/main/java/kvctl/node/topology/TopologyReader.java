@@ -23,6 +23,7 @@ import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.HashRing;
 import kvctl.protocol.Placement;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /** Parses and validates one YAML topology. It continues after an error, so that a single run reports all problems. */
@@ -620,34 +621,12 @@ final class TopologyReader {
         String nearest = null;
         int best = Math.max(1, name.length() / 3) + 1;
         for (String candidate : candidates) {
-            int distance = editDistance(name.toLowerCase(Locale.ROOT), candidate.toLowerCase(Locale.ROOT));
+            int distance = Words.editDistance(name.toLowerCase(Locale.ROOT), candidate.toLowerCase(Locale.ROOT));
             if (distance < best) {
                 best = distance;
                 nearest = candidate;
             }
         }
         return nearest == null ? "" : " Did you mean '" + nearest + "'?";
-    }
-
-    /**
-     * Returns the edit distance: the minimum number of insertions, deletions, substitutions and swaps of adjacent
-     * characters.
-     */
-    private static int editDistance(String a, String b) {
-        int[][] d = new int[a.length() + 1][b.length() + 1];
-        for (int i = 0; i <= a.length(); i++) {
-            for (int j = 0; j <= b.length(); j++) {
-                if (i == 0 || j == 0) {
-                    d[i][j] = i + j;
-                    continue;
-                }
-                int change = a.charAt(i - 1) == b.charAt(j - 1) ? 0 : 1;
-                d[i][j] = Math.min(Math.min(d[i - 1][j], d[i][j - 1]) + 1, d[i - 1][j - 1] + change);
-                if (i > 1 && j > 1 && a.charAt(i - 1) == b.charAt(j - 2) && a.charAt(i - 2) == b.charAt(j - 1)) {
-                    d[i][j] = Math.min(d[i][j], d[i - 2][j - 2] + 1);
-                }
-            }
-        }
-        return d[a.length()][b.length()];
     }
 }

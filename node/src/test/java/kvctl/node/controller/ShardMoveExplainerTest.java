@@ -9,6 +9,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
+import kvctl.text.Words;
 import org.junit.jupiter.api.Test;
 
 /** Tests the wording and the numbers of the explanations that {@link ShardMoveExplainer} builds. */
@@ -46,9 +47,7 @@ class ShardMoveExplainerTest {
             } else if (moves > 0) {
                 otherCases++;
                 int shards = shardGroups.length;
-                assertThat(explanation)
-                        .contains(" " + (shards - moves) + " of "
-                                + ShardMoveExplainer.formatCountWithNoun(shards, "shard"));
+                assertThat(explanation).contains(" " + (shards - moves) + " of " + Words.formatCount(shards, "shard"));
             }
         }
         assertThat(mustGetCases).isGreaterThan(100);

@@ -12,6 +12,7 @@ import kvctl.sim.Fault;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.SeedRange;
 import kvctl.sim.SeedResult;
+import kvctl.sim.SeedResults;
 import kvctl.storage.common.CodeProbe;
 import org.junit.jupiter.api.Test;
 
@@ -41,8 +42,8 @@ class ClusterSeedsTest {
                         ClusterSimulationRun.RunOptions.of(seed, ClusterSize.RANDOM), coverage))
                 .toList();
         System.out.println(
-                "cluster simulator: " + SeedResult.formatSummary(outcomes, (System.nanoTime() - startNs) / 1e6));
-        assertThat(SeedResult.formatFailures(outcomes)).isEmpty();
+                "cluster simulator: " + SeedResults.formatSummary(outcomes, (System.nanoTime() - startNs) / 1e6));
+        assertThat(SeedResults.formatFailures(outcomes)).isEmpty();
         if (range.count() >= SEEDS) {
             assertAllOperationsAndFaultsCovered(coverage);
             assertThat(CodeProbe.values())
@@ -59,7 +60,7 @@ class ClusterSeedsTest {
                 .mapToObj(seed ->
                         ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, ring), new FaultCoverage()))
                 .toList();
-        assertThat(SeedResult.formatFailures(outcomes)).isEmpty();
+        assertThat(SeedResults.formatFailures(outcomes)).isEmpty();
         assertThat(outcomes.get(0).formatReport()).contains("kvctl simulate --trace --placement ring --seed 1");
         assertThat(outcomes.get(0).traceHash())
                 .isNotEqualTo(ClusterSimulationRun.run(1).traceHash());
@@ -73,7 +74,7 @@ class ClusterSeedsTest {
                 .mapToObj(seed ->
                         ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, zones), new FaultCoverage()))
                 .toList();
-        assertThat(SeedResult.formatFailures(outcomes)).isEmpty();
+        assertThat(SeedResults.formatFailures(outcomes)).isEmpty();
         assertThat(outcomes.get(0).formatReport()).contains("kvctl simulate --trace --zones --seed");
     }
 

@@ -12,6 +12,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Change;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Txn;
 import kvctl.sim.Simulation;
@@ -60,7 +61,7 @@ class MinKeyVersionScenarioTest {
 
         // Key versions are raised once after a checkpoint restore. A migration or a restart must not raise them again.
         cluster.awaitMigrations(TIMEOUT_MS);
-        cluster.reconfigure(SimKvCluster.newLeaveGroupChange("g1"), TIMEOUT_MS);
+        cluster.reconfigure(new Change.Leave(List.of("g1")), TIMEOUT_MS);
         cluster.awaitMigrations(TIMEOUT_MS);
         cluster.nodeIds().forEach(cluster::crashNode);
         startWithVersionFloor();

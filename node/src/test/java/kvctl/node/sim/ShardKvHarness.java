@@ -64,7 +64,7 @@ final class ShardKvHarness {
     void leaveGroups(int... groups) {
         String[] names =
                 IntStream.of(groups).mapToObj(ShardKvHarness::groupName).toArray(String[]::new);
-        cluster.reconfigure(SimKvCluster.newLeaveGroupChange(names), TIMEOUT_MS);
+        cluster.reconfigure(new Change.Leave(List.of(names)), TIMEOUT_MS);
     }
 
     /** Waits until all shard migrations of the latest configuration have finished. */

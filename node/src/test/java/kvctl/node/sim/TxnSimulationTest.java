@@ -6,6 +6,7 @@ import java.util.List;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.SeedRange;
 import kvctl.sim.SeedResult;
+import kvctl.sim.SeedResults;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -30,8 +31,9 @@ class TxnSimulationTest {
                 .seeds()
                 .mapToObj(seed -> runSimulation(simulationOptionsForSeed(seed)))
                 .toList();
-        System.out.println("txn simulator: " + SeedResult.formatSummary(outcomes, (System.nanoTime() - startNs) / 1e6));
-        assertThat(SeedResult.formatFailures(outcomes)).isEmpty();
+        System.out.println(
+                "txn simulator: " + SeedResults.formatSummary(outcomes, (System.nanoTime() - startNs) / 1e6));
+        assertThat(SeedResults.formatFailures(outcomes)).isEmpty();
     }
 
     @Test

@@ -63,11 +63,6 @@ final class BackupReader implements Closeable {
         }
     }
 
-    /** Returns the number of bytes read so far. */
-    long bytesRead() {
-        return offset;
-    }
-
     /** Returns the number of blocks read so far. */
     long blocksRead() {
         return blockIndex;

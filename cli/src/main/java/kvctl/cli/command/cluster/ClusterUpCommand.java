@@ -40,6 +40,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -454,12 +455,12 @@ final class ClusterUpCommand implements Callable<Integer> {
         Topology topology = plan.topology();
         NodeProcessManager manager = new NodeProcessManager(dir);
         if (readyMs > 0) {
-            String shards = ", " + CliText.formatCount(groups, "group") + ", "
-                    + CliText.formatCount(topology.shards(), "shard");
+            String shards =
+                    ", " + Words.formatCount(groups, "group") + ", " + Words.formatCount(topology.shards(), "shard");
             shell.printInfo(String.format(
                     "Cluster '%s' is up: %s%s, ready in %s.",
                     dir.name(),
-                    CliText.formatCount(topology.present().size(), "node"),
+                    Words.formatCount(topology.present().size(), "node"),
                     topology.program() == null ? shards : "",
                     Durations.format(readyMs)));
         }

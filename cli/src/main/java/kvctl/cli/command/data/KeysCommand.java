@@ -9,13 +9,13 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Reads;
 import kvctl.client.Scan;
 import kvctl.protocol.Response;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -136,7 +136,7 @@ public final class KeysCommand implements Callable<Integer> {
         if (skipped > 0) {
             throw new UserException(
                     ExitCode.OUTPUT,
-                    CliText.formatCount(skipped, "key") + " with a " + (isNullTerminated ? "zero byte" : "line feed")
+                    Words.formatCount(skipped, "key") + " with a " + (isNullTerminated ? "zero byte" : "line feed")
                             + " left out.",
                     (isNullTerminated ? "" : "-0 ends keys with a zero byte; ") + "-o json lists them all");
         }

@@ -21,6 +21,7 @@ import kvctl.protocol.Response;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 
 /**
  * Deletes a list of keys or all keys with a prefix. The requests are pipelined, and the numbers of deleted and missing
@@ -157,6 +158,6 @@ final class MultiKeyDelete {
     }
 
     private static String formatKeyCount(long keys) {
-        return String.format("%,d %s", keys, keys == 1 ? "key" : "keys");
+        return String.format("%,d %s", keys, Words.pluralize(keys, "key"));
     }
 }

@@ -25,6 +25,7 @@ import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -111,7 +112,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
             keys = exportToFile(TtlOutputMode.COLUMN);
         }
         if (out != null) {
-            shell.printInfo(String.format("%,d %s written to %s.", keys, keys == 1 ? "key" : "keys", out));
+            shell.printInfo(String.format("%,d %s written to %s.", keys, Words.pluralize(keys, "key"), out));
         }
         if (keys == 0 && prefix.matches(FILE_NAME_REGEX)) {
             shell.printInfo("No key begins with '" + prefix + "'. To write a file: " + shell.suggestedCommandPrefix()

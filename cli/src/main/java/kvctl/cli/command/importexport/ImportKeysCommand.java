@@ -28,6 +28,7 @@ import kvctl.protocol.Op;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -143,7 +144,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
             return;
         }
         shell.printInfo(
-                String.format("%,d %s %s.", keys, keys == 1 ? "key" : "keys", dryRun ? "can be written" : "written"));
+                String.format("%,d %s %s.", keys, Words.pluralize(keys, "key"), dryRun ? "can be written" : "written"));
     }
 
     /**
@@ -176,7 +177,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
         } catch (Shell.CancelledException e) {
             String hint = String.format(
                     "at least %,d %s written so far; it is safe to import the same input again",
-                    written, written == 1 ? "key" : "keys");
+                    written, Words.pluralize(written, "key"));
             throw connection.cancelledWriteError("import of " + options.file(), hint, e);
         } finally {
             shell.setInFlightWrite(null);

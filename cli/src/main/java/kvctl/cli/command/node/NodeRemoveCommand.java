@@ -9,13 +9,13 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterSelection;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -112,7 +112,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
         if (!yes && remaining < QuorumHealth.MIN_FAULT_TOLERANT_SIZE) {
             throw new UserException(
                     ExitCode.UNSAFE,
-                    "Only " + CliText.formatCount(remaining, "node")
+                    "Only " + Words.formatCount(remaining, "node")
                             + " would remain: losing one more would make groups unavailable.",
                     "add another node first: kvctl node add NAME; --yes removes it anyway");
         }

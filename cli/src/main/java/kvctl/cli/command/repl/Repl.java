@@ -6,8 +6,6 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.time.LocalTime;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,7 +21,6 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.SignalDispatcher;
 import kvctl.cli.core.shell.SignalDispatcher.Event;
 import kvctl.cli.core.shell.SignalDispatcher.Registration;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandReader;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.InterruptPolicy;
@@ -34,7 +31,9 @@ import kvctl.cluster.local.KvctlHome;
 import kvctl.protocol.BuildInfo;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
+import kvctl.text.TimeOfDay;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import org.jline.keymap.KeyMap;
 import org.jline.reader.EndOfFileException;
 import org.jline.reader.LineReader;
@@ -337,7 +336,7 @@ public final class Repl {
                                         : "")
                         : "cluster " + result.name() + ", " + result.view().upNodeCount() + " of "
                                 + result.view().nodes().size() + " nodes up, "
-                                + CliText.formatCount(
+                                + Words.formatCount(
                                         result.view().map().dataGroups().size(), "group");
         console.println(console.colorize(Color.BOLD, "kvctl " + BuildInfo.CURRENT.version()) + "  " + cluster);
         console.println(console.colorize(
@@ -412,7 +411,7 @@ public final class Repl {
             boolean areInHistory =
                     skipped.stream().noneMatch(each -> CommandHistory.isExcludedFromHistory(entered, each));
             shell.console()
-                    .printErr("Stopped: " + CliText.formatCount(commands, "more line") + verb + " not run."
+                    .printErr("Stopped: " + Words.formatCount(commands, "more line") + verb + " not run."
                             + (areInHistory ? " All of them are in the history." : ""));
         }
     }
@@ -584,9 +583,7 @@ public final class Repl {
     }
 
     private void enqueueNotices(List<String> notices) {
-        String time = LocalTime.now()
-                .truncatedTo(ChronoUnit.SECONDS)
-                .format(java.time.format.DateTimeFormatter.ofPattern("HH:mm:ss"));
+        String time = TimeOfDay.formatWholeSeconds(System.currentTimeMillis());
         synchronized (pendingNotices) {
             notices.forEach(each -> pendingNotices.add("[" + time + "] " + each));
         }

@@ -19,11 +19,11 @@ import kvctl.cli.core.monitor.PollingLoop;
 import kvctl.cli.core.shell.ClusterDiagnoser;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Target;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvClient;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -258,7 +258,7 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
         }
         if (now.number() > before.number()) {
             notices.add(MIGRATION_NOTICE_PREFIX + now.number() + ": "
-                    + (now.moves() == 0 ? "in effect" : CliText.formatCount(now.moves(), "shard") + " to move"));
+                    + (now.moves() == 0 ? "in effect" : Words.formatCount(now.moves(), "shard") + " to move"));
         } else if (now.moves() == 0 && before.moves() > 0) {
             notices.add(MIGRATION_NOTICE_PREFIX + now.number() + ": all shards have moved");
         }

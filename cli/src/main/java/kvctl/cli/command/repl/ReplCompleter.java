@@ -14,7 +14,6 @@ import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cluster.local.Checkpoint;
@@ -25,6 +24,7 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
+import kvctl.text.Words;
 import org.jline.reader.Candidate;
 import org.jline.reader.Completer;
 import org.jline.reader.LineReader;
@@ -454,7 +454,7 @@ public final class ReplCompleter implements Completer {
             int shards = (int) Arrays.stream(view.map().shardGroups())
                     .filter(owner -> owner == group.groupId())
                     .count();
-            candidates.add(createCandidate(group.name(), "groups", CliText.formatCount(shards, "shard")));
+            candidates.add(createCandidate(group.name(), "groups", Words.formatCount(shards, "shard")));
         }
     }
 

@@ -12,8 +12,8 @@ import kvctl.cli.core.diagnosis.GroupDiagnosis.State;
 import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.output.Color;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.ShardMap;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /** Renders the REPL's prompt from the latest poll result. It never sends a request to the cluster. */
@@ -93,10 +93,10 @@ final class ReplPrompt {
         }
         int unassigned = countShards(diagnosis, Objects::isNull);
         if (unassigned > 0) {
-            problems.add(CliText.formatCount(unassigned, "shard") + " unassigned");
+            problems.add(Words.formatCount(unassigned, "shard") + " unassigned");
         }
         if (!diagnosis.otherFaults().isEmpty()) {
-            problems.add(CliText.formatCount(diagnosis.otherFaults().size(), "fault"));
+            problems.add(Words.formatCount(diagnosis.otherFaults().size(), "fault"));
         }
     }
 
@@ -117,7 +117,7 @@ final class ReplPrompt {
 
     private static String formatNames(List<String> names, String noun) {
         String list = String.join(" ", names);
-        return list.length() <= MAX_NAME_LIST_LENGTH ? list : CliText.formatCount(names.size(), noun);
+        return list.length() <= MAX_NAME_LIST_LENGTH ? list : Words.formatCount(names.size(), noun);
     }
 
     /** Renders the prompt with ANSI colours. */

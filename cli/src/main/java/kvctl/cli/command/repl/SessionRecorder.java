@@ -32,6 +32,7 @@ import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -104,7 +105,7 @@ final class SessionRecorder implements ReplListener {
 
     /** Describes the progress of the recording, for example {@code session.kv has 3 lines}. */
     String describeRecordingStatus() {
-        return file + " has " + CliText.formatCount(lineCount, "line");
+        return file + " has " + Words.formatCount(lineCount, "line");
     }
 
     /** Returns the shell command that replays the recorded script. */
@@ -302,7 +303,7 @@ final class SessionRecorder implements ReplListener {
         } catch (IOException e) {
             shell.printInfo("cannot write " + file + ": " + FileErrorMessages.reason(e));
         }
-        shell.printInfo("recorded " + CliText.formatCount(lineCount, "line") + "; to replay on a fresh cluster: "
+        shell.printInfo("recorded " + Words.formatCount(lineCount, "line") + "; to replay on a fresh cluster: "
                 + formatReplayCommand());
     }
 }

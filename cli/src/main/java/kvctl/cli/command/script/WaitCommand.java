@@ -7,7 +7,6 @@ import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
@@ -16,6 +15,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -170,7 +170,7 @@ public final class WaitCommand implements Callable<Integer> {
         int remaining = response.movesLeft();
         return remaining == 0
                 ? null
-                : CliText.formatCount(remaining, "move") + " of configuration "
+                : Words.formatCount(remaining, "move") + " of configuration "
                         + response.configuration().number() + (remaining == 1 ? " is" : " are") + " not finished";
     }
 

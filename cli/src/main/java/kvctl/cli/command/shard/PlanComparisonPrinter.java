@@ -9,13 +9,13 @@ import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.node.controller.PlacementComparison;
 import kvctl.node.controller.PlacementComparison.GroupLoad;
 import kvctl.node.controller.PlacementComparison.Outcome;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
+import kvctl.text.Words;
 
 /** Prints the {@link PlacementComparison} of a planned join or leave, based on the key counts that leaders report. */
 public final class PlanComparisonPrinter {
@@ -97,11 +97,11 @@ public final class PlanComparisonPrinter {
                         formatGroups(outcome));
             }
         }
-        shell.printInfo("Each row assigns the same " + CliText.formatCount(shardCount, "shard") + " with their "
-                + totalKeys + (totalKeys == 1 ? " key" : " keys") + "; a key moves with its shard.");
+        shell.printInfo("Each row assigns the same " + Words.formatCount(shardCount, "shard") + " with their "
+                + Words.formatCount(totalKeys, "key") + "; a key moves with its shard.");
         shell.printInfo("FULLEST is how far the fullest group is above its fair share.");
         if (uncountedShards > 0) {
-            shell.printInfo("The keys of " + CliText.formatCount(uncountedShards, "shard")
+            shell.printInfo("The keys of " + Words.formatCount(uncountedShards, "shard")
                     + " are not counted, because no leader reported them.");
         }
     }
@@ -109,7 +109,7 @@ public final class PlanComparisonPrinter {
     private static String formatStrategy(Outcome outcome) {
         String name = switch (outcome.strategy()) {
             case MOD_N -> "hash mod N";
-            case RING -> "ring, " + CliText.formatCount(outcome.vnodes(), "vnode");
+            case RING -> "ring, " + Words.formatCount(outcome.vnodes(), "vnode");
             case BALANCED -> "balanced";
         };
         return outcome.isActual() ? name + " (in use)" : name;

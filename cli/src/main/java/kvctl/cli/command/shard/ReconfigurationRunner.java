@@ -2,7 +2,6 @@ package kvctl.cli.command.shard;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.Function;
 import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.output.Column;
@@ -11,7 +10,6 @@ import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvException;
 import kvctl.cluster.view.Time;
 import kvctl.node.topology.FailureDomains;
@@ -24,6 +22,7 @@ import kvctl.protocol.ShardStatus;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -248,7 +247,7 @@ final class ReconfigurationRunner {
                 }
                 keys += status.keys();
             }
-            return String.format(Locale.ROOT, " with %,d %s", keys, keys == 1 ? "key" : "keys");
+            return " with " + Words.formatLargeCount(keys, "key");
         } catch (KvException e) {
             return ""; // The change has succeeded, even if the cluster has failed since.
         }
@@ -271,7 +270,7 @@ final class ReconfigurationRunner {
             int before = remaining;
             remaining = shell.connection().awaitMigrations(Time.FOREVER_MS, count -> count != before);
             if (remaining > 0) {
-                shell.printInfo(CliText.formatCount(remaining, "group")
+                shell.printInfo(Words.formatCount(remaining, "group")
                         + (remaining == 1 ? " is still copying" : " are still copying") + " data to other nodes");
             }
         }
@@ -415,6 +414,6 @@ final class ReconfigurationRunner {
 
     /** Formats a number of shards, for example {@code 1 shard} or {@code 6 shards}. */
     static String formatShardCount(int count) {
-        return CliText.formatCount(count, "shard");
+        return Words.formatCount(count, "shard");
     }
 }

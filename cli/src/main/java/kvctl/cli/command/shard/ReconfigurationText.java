@@ -5,12 +5,12 @@ import java.util.List;
 import java.util.stream.Collectors;
 import kvctl.cli.command.status.ShardRanges;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Configuration.Group;
 import kvctl.protocol.Configuration.Move;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
+import kvctl.text.Words;
 
 /** Describes a join, a leave or a move for people: its effect, the resulting distribution, and how to undo it. */
 public final class ReconfigurationText {
@@ -56,7 +56,7 @@ public final class ReconfigurationText {
         long shards = ShardRanges.countOwnedBy(after.shardGroups(), group.groupId());
         return group.name() + " joins on " + DiagnosisText.list(nodeNames(group), "and") + ", and takes "
                 + (shards == 0 ? "none" : "" + shards) + " of the "
-                + CliText.formatCount(after.shardGroups().length, "shard") + ".";
+                + Words.formatCount(after.shardGroups().length, "shard") + ".";
     }
 
     private String describeLeave(Group group) {
@@ -70,7 +70,7 @@ public final class ReconfigurationText {
                 .toList();
         return names.isEmpty()
                 ? group.name() + " leaves, and has no shards to hand over."
-                : group.name() + " leaves, and hands its " + CliText.formatCount(targets.size(), "shard") + " to "
+                : group.name() + " leaves, and hands its " + Words.formatCount(targets.size(), "shard") + " to "
                         + DiagnosisText.list(names, "and") + ".";
     }
 

@@ -5,12 +5,12 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.Change;
 import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -161,7 +161,7 @@ public final class ReplicaCommand {
                                     group.nodeIds().size())) {
                 throw new UserException(
                         ExitCode.UNSAFE,
-                        group.name() + " would be left with " + CliText.formatCount(members.size(), "replica")
+                        group.name() + " would be left with " + Words.formatCount(members.size(), "replica")
                                 + ": the loss of one more would stop it.",
                         "to move the replica instead: kvctl replica move " + group.name() + " " + nodes.get(0)
                                 + " NODE; --yes removes it anyway");

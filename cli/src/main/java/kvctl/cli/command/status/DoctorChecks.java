@@ -35,6 +35,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.text.Durations;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -328,7 +329,7 @@ final class DoctorChecks {
                     WARNING,
                     null,
                     "The controller has only "
-                            + CliText.formatCount(controller.nodeIds().size(), "replica")
+                            + Words.formatCount(controller.nodeIds().size(), "replica")
                             + ", so it would not survive the loss of one disk.",
                     formatSuggestedCommand("replica add controller " + nodes) + " gives it three.");
         }

@@ -13,11 +13,11 @@ import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /** Prints the nodes for {@code status}, as a table for people or as records for scripts. */
@@ -73,7 +73,7 @@ final class NodeStatusPrinter {
         if (!leads.isEmpty()) {
             String names = String.join(", ", leads);
             return "leader of "
-                    + (names.length() <= MAX_GROUP_LIST_LENGTH ? names : CliText.formatCount(leads.size(), "group"));
+                    + (names.length() <= MAX_GROUP_LIST_LENGTH ? names : Words.formatCount(leads.size(), "group"));
         }
         String roles = node.status().replicas().stream()
                 .map(replica -> replica.is(Role.LEADER) ? "old leader" : DiagnosisText.roleWord(replica.role()))

@@ -36,16 +36,13 @@ final class StatusJsonEncoder {
             json.beginContainer('{')
                     .writeField("node", node.info().name())
                     .writeField("node_id", node.info().nodeId());
-            json.writeField("state", row.state().text())
-                    .writeField("addr", row.address());
+            json.writeField("state", row.state().text()).writeField("addr", row.address());
             if (!node.info().zone().isEmpty()) {
                 json.writeField("zone", node.info().zone());
             }
             String version = versions.get(node.info().nodeId());
-            json.writeField("version", NodeRow.versionNumber(version))
-                    .writeField("build", version);
-            json.writeField("groups_led", row.groupsLed())
-                    .writeField("groups_held", row.groupsHeld());
+            json.writeField("version", NodeRow.versionNumber(version)).writeField("build", version);
+            json.writeField("groups_led", row.groupsLed()).writeField("groups_held", row.groupsHeld());
             if (node.isUp()) {
                 writeRunningNode(
                         json,
@@ -56,8 +53,9 @@ final class StatusJsonEncoder {
             } else {
                 json.writeField("problem", node.problem().getMessage());
             }
-            json.writeField("condition", 
-                            diagnosis.node(node.info().nodeId()).condition().word());
+            json.writeField(
+                    "condition",
+                    diagnosis.node(node.info().nodeId()).condition().word());
             json.endContainer('}');
         }
         json.endContainer(']').beginContainer("groups", '[');
@@ -82,8 +80,7 @@ final class StatusJsonEncoder {
     private static void writeRunningNode(
             JsonWriter json, ClusterView view, NodeRow row, ClusterView.Node node, Tls.@Nullable Ends expiry) {
         json.writeField("pid", row.pid()).writeField("term", row.term());
-        json.writeField("commit", row.commit())
-                .writeField("applied", row.applied());
+        json.writeField("commit", row.commit()).writeField("applied", row.applied());
         json.writeFieldName("lag");
         JsonWriter lag = row.lag() == null ? json.writeString(null) : json.writeNumber(row.lag());
         lag.writeField("data_bytes", row.dataBytes());
@@ -107,9 +104,7 @@ final class StatusJsonEncoder {
     private static void writeGroup(
             JsonWriter json, ClusterView view, ShardMap.Group group, GroupDiagnosis.State state) {
         ClusterView.Node leader = view.leader(group.groupId());
-        json.beginContainer('{')
-                .writeField("group", group.name())
-                .writeField("group_id", group.groupId());
+        json.beginContainer('{').writeField("group", group.name()).writeField("group_id", group.groupId());
         json.writeField("leader", leader == null ? null : leader.info().name());
         Long shards = GroupStatusPrinter.countShards(view.map(), group);
         if (shards != null) {
@@ -145,21 +140,17 @@ final class StatusJsonEncoder {
 
     private static void writeStoreStats(JsonWriter json, NodeStatus.Store store) {
         json.writeField("storage", store.lasts() ? "xodus" : "memory");
-        json.writeField("store_bytes", store.bytes())
-                .writeField("live_percent", store.livePercent());
+        json.writeField("store_bytes", store.bytes()).writeField("live_percent", store.livePercent());
         json.writeField("cleaned_bytes", store.cleanedBytes());
         json.writeField("free_bytes", store.freeBytes());
     }
 
     private static void writeReplica(JsonWriter json, ClusterView view, NodeStatus.Replica replica) {
         ClusterView.Node leader = view.node(replica.leaderId());
-        json.beginContainer('{')
-                .writeField("group", replica.group())
-                .writeField("role", replica.role());
+        json.beginContainer('{').writeField("group", replica.group()).writeField("role", replica.role());
         json.writeField("term", replica.term());
         json.writeField("leader", leader == null ? null : leader.info().name());
-        json.writeField("commit", replica.commitIndex())
-                .writeField("applied", replica.lastApplied());
+        json.writeField("commit", replica.commitIndex()).writeField("applied", replica.lastApplied());
         json.writeField("first_log_index", replica.firstLogIndex());
         json.writeField("last_log_index", replica.lastLogIndex());
         json.writeField("log_bytes", replica.logBytes())

@@ -10,13 +10,13 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.GroupDiagnosis.State;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.NodeRun;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -121,7 +121,7 @@ public final class DiagnosisText {
                 .count();
         return count == 0
                 ? null
-                : "The keys of " + CliText.formatCount((int) count, "moving shard") + " may be unavailable, because "
+                : "The keys of " + Words.formatCount((int) count, "moving shard") + " may be unavailable, because "
                         + (isPaused ? "moves are paused." : "the target has no majority.");
     }
 

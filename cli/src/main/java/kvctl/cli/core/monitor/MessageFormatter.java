@@ -1,10 +1,10 @@
 package kvctl.cli.core.monitor;
 
 import java.util.List;
-import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cli.program.host.MessageLogEntry.Outcome;
 import kvctl.text.Bytes;
+import kvctl.text.TimeOfDay;
 
 /** Formats logged messages for the terminal and the web UI. All results are escaped, so they are safe to print. */
 public final class MessageFormatter {
@@ -48,7 +48,7 @@ public final class MessageFormatter {
     public static String formatLine(MessageLogEntry message) {
         String outcome =
                 message.outcome() == Outcome.ARRIVED ? "" : message.outcome().label();
-        return ExternalProgramDiagnostic.formatTimeOfDay(message.loggedUs() / 1000) + "  "
+        return TimeOfDay.format(message.loggedUs() / 1000) + "  "
                 + escape("%3s > %-3s %-7s %s ".formatted(message.from(), message.to(), outcome, message.type()))
                 + bodyWithoutType(message);
     }

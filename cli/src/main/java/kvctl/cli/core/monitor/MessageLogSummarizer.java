@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.text.TimeOfDay;
 
 /**
  * Tails the message log of a cluster whose nodes run a user's external program, and reduces it to a summary that is
@@ -77,9 +78,6 @@ final class MessageLogSummarizer {
     private static MessageTrafficSummary.ProgramWarning toWarning(ExternalProgramDiagnostic diagnostic) {
         String kind = diagnostic.kind().name().toLowerCase(Locale.ROOT);
         return new MessageTrafficSummary.ProgramWarning(
-                diagnostic.atMs(),
-                ExternalProgramDiagnostic.formatTimeOfDay(diagnostic.atMs()),
-                kind,
-                diagnostic.text());
+                diagnostic.atMs(), TimeOfDay.format(diagnostic.atMs()), kind, diagnostic.text());
     }
 }

@@ -20,8 +20,9 @@ public final class ShardsJsonEncoder {
         JsonWriter json = new JsonWriter().beginContainer('{');
         ShardMap.Steering settings = map.steering();
         json.writeField("paused", settings.paused());
-        json.writeField("pauseAt", 
-                        settings.pauseAt() == null ? null : settings.pauseAt().word());
+        json.writeField(
+                "pauseAt",
+                settings.pauseAt() == null ? null : settings.pauseAt().word());
         json.writeField("phaseDelay", settings.phaseDelayMs());
         if (map.ring() != null) {
             json.beginContainer("vnodes", '[');
@@ -105,7 +106,8 @@ public final class ShardsJsonEncoder {
             json.beginContainer('{').writeField("shard", status.shardId());
             json.writeField("from", status.fromGroupId());
             json.writeField("to", status.toGroupId());
-            json.writeField("phase", status.phase() == null ? null : status.phase().word());
+            json.writeField(
+                    "phase", status.phase() == null ? null : status.phase().word());
             json.writeField("server", status.servingGroupId());
             json.writeField("outage", status.unavailableMs());
             json.writeField("atLeast", status.isLowerBound());

@@ -33,15 +33,11 @@ public final class SnapshotJsonEncoder {
     /** Serializes the shard map: the groups, the nodes and the owner of each shard. */
     public static String encodeShardMap(String cluster, ShardMap map) {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeField("rev", map.revision())
-                .writeField("number", map.number());
+        json.writeField("rev", map.revision()).writeField("number", map.number());
         json.writeField("programs", map.isOfPrograms());
-        json.writeField("cluster", cluster)
-                .beginContainer("groups", '[');
+        json.writeField("cluster", cluster).beginContainer("groups", '[');
         for (ShardMap.Group group : map.groups()) {
-            json.beginContainer('{')
-                    .writeField("id", group.groupId())
-                    .writeField("name", group.name());
+            json.beginContainer('{').writeField("id", group.groupId()).writeField("name", group.name());
             json.writeField("key", findSampleKey(map, group.groupId()));
             writeNumbers(json.writeFieldName("nodes"), group.nodeIds()).endContainer('}');
         }
@@ -91,13 +87,9 @@ public final class SnapshotJsonEncoder {
         JsonWriter json = new JsonWriter().beginContainer('[');
         for (ClusterPoller.NodeEvent each : events) {
             NodeSight.Event event = each.event();
-            json.beginContainer('{')
-                    .writeField("node", each.nodeId())
-                    .writeField("at", event.atMs());
-            json.writeField("kind", event.kind())
-                    .writeField("group", event.groupId());
-            json.writeField("term", event.term())
-                    .writeField("peer", event.peerId());
+            json.beginContainer('{').writeField("node", each.nodeId()).writeField("at", event.atMs());
+            json.writeField("kind", event.kind()).writeField("group", event.groupId());
+            json.writeField("term", event.term()).writeField("peer", event.peerId());
             json.writeField("value", event.value()).writeFieldName("text");
             json.writeString(EventFormatter.isProgramWarning(event) && !mayRead.test(event.text()) ? "" : event.text());
             json.endContainer('}');
@@ -112,10 +104,8 @@ public final class SnapshotJsonEncoder {
      */
     public static String encodeSnapshot(ClusterSnapshot snapshot, long atMs, Predicate<String> mayRead) {
         ShardMap map = snapshot.map();
-        JsonWriter json =
-                new JsonWriter().beginContainer('{').writeField("at", atMs);
-        json.writeField("rev", map.revision())
-                .writeField("slow", SlowMotion.factor(snapshot.activeFaults()));
+        JsonWriter json = new JsonWriter().beginContainer('{').writeField("at", atMs);
+        json.writeField("rev", map.revision()).writeField("slow", SlowMotion.factor(snapshot.activeFaults()));
         json.beginContainer("nodes", '[');
         Map<Integer, ReplicaLogComparison> logs = compareGroupLogs(snapshot);
         Diagnosis diagnosis = snapshot.diagnose();
@@ -125,7 +115,8 @@ public final class SnapshotJsonEncoder {
             json.beginContainer('{')
                     .writeField("id", member.nodeId())
                     .writeField("state", node.state().text());
-            json.writeField("condition", diagnosis.node(member.nodeId()).condition().word());
+            json.writeField(
+                    "condition", diagnosis.node(member.nodeId()).condition().word());
             json.writeField("responds", node.isResponsive());
             writeStrings(json.writeFieldName("faultKinds"), diagnosis.otherFaultKinds(member.nodeId()));
             json.writeField("seen", diagnostics == null ? 0 : diagnostics.nowMs());
@@ -161,9 +152,7 @@ public final class SnapshotJsonEncoder {
                         .endContainer(']'));
         json.endContainer(']').beginContainer("remarks", '[');
         for (MessageTrafficSummary.ProgramWarning warning : traffic.warnings()) {
-            json.beginContainer('{')
-                    .writeField("at", warning.atMs())
-                    .writeField("time", warning.time());
+            json.beginContainer('{').writeField("at", warning.atMs()).writeField("time", warning.time());
             json.writeField("kind", warning.kind());
             json.writeField("text", mayRead.test(warning.text()) ? warning.text() : "")
                     .endContainer('}');
@@ -175,12 +164,10 @@ public final class SnapshotJsonEncoder {
     private static void writeDiagnosis(JsonWriter json, ClusterSnapshot snapshot, Diagnosis diagnosis) {
         json.beginContainer("groups", '[');
         for (GroupDiagnosis group : diagnosis.groups()) {
-            json.beginContainer('{')
-                    .writeField("id", group.group().groupId());
+            json.beginContainer('{').writeField("id", group.group().groupId());
             json.writeField("state", group.state().word());
             json.writeField("leader", group.leaderId());
-            json.writeField("spare", snapshot.confirmedMargin(group))
-                    .endContainer('}');
+            json.writeField("spare", snapshot.confirmedMargin(group)).endContainer('}');
         }
         DiagnosisText text = new DiagnosisText(diagnosis, "");
         json.endContainer(']').beginContainer("sides", '[');
@@ -236,26 +223,20 @@ public final class SnapshotJsonEncoder {
         json.beginContainer('{')
                 .writeField("group", replica.groupId())
                 .writeField("role", DiagnosisText.roleWord(replica.role()));
-        json.writeField("term", replica.term())
-                .writeField("vote", replica.votedFor());
+        json.writeField("term", replica.term()).writeField("vote", replica.votedFor());
         json.writeField("leader", replica.leaderId());
-        json.writeField("left", replica.electionLeftMs())
-                .writeField("wait", replica.electionMs());
+        json.writeField("left", replica.electionLeftMs()).writeField("wait", replica.electionMs());
         json.writeField("committed", logs.lastCommittedIndex(replica))
                 .writeField("lost", logs.firstOverwrittenIndex(replica));
         json.writeField("commitIndex", replica.commitIndex());
         json.writeField("lastApplied", replica.lastApplied());
-        json.writeField("first", replica.firstIndex())
-                .writeField("last", replica.lastIndex());
-        json.writeField("reads", replica.reads())
-                .writeField("writes", replica.writes());
+        json.writeField("first", replica.firstIndex()).writeField("last", replica.lastIndex());
+        json.writeField("reads", replica.reads()).writeField("writes", replica.writes());
         json.beginContainer("terms", '[');
         replica.stretches().forEach(each -> writeNumbers(json, List.of(each.firstIndex(), each.term())));
         json.endContainer(']').beginContainer("peers", '[');
         for (NodeSight.Peer peer : replica.peers()) {
-            json.beginContainer('{')
-                    .writeField("id", peer.nodeId())
-                    .writeField("match", peer.matchIndex());
+            json.beginContainer('{').writeField("id", peer.nodeId()).writeField("match", peer.matchIndex());
             json.writeField("next", peer.nextIndex())
                     .writeField("alive", peer.alive())
                     .endContainer('}');

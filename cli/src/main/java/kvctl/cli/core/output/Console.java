@@ -9,8 +9,6 @@ import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.io.OutputStreamWriter;
-import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import kvctl.text.ExitCode;
@@ -253,15 +251,6 @@ public final class Console {
         } catch (BrokenPipeException | IOException e) {
             throw handleWriteFailure(e);
         }
-    }
-
-    /** Returns a writer for standard output, for libraries that require one. */
-    PrintWriter outWriter() {
-        return new PrintWriter(new OutputStreamWriter(out, StandardCharsets.UTF_8), true);
-    }
-
-    PrintWriter errWriter() {
-        return new PrintWriter(new OutputStreamWriter(err, StandardCharsets.UTF_8), true);
     }
 
     /** The destination of results: the stream, whether it is a terminal, and whether its last line is unterminated. */

@@ -123,9 +123,4 @@ public final class HtmlFormatter {
         }
         return size >= 1e3 ? String.format(Locale.ROOT, "%.1f µs", ns / 1e3) : ns + " ns";
     }
-
-    /** Formats a count with a singular or plural noun, such as {@code 1 operation} or {@code 2,000 operations}. */
-    public static String formatCount(long count, String noun) {
-        return String.format(Locale.ROOT, "%,d %s%s", count, noun, count == 1 ? "" : "s");
-    }
 }

@@ -110,9 +110,7 @@ public final class JsonWriter {
      */
     public JsonWriter writeNumericId(long value) {
         appendLiteral(Long.toString(value));
-        return currentField == null
-                ? this
-                : writeField(currentField + "_text", Long.toString(value));
+        return currentField == null ? this : writeField(currentField + "_text", Long.toString(value));
     }
 
     /** Writes a number rounded to three decimal places. */
@@ -132,7 +130,8 @@ public final class JsonWriter {
         if (utf8 != null) {
             return writeField(name, utf8);
         }
-        return writeField(name + "_base64", new String(java.util.Base64.getEncoder().encode(value), StandardCharsets.US_ASCII));
+        return writeField(
+                name + "_base64", new String(java.util.Base64.getEncoder().encode(value), StandardCharsets.US_ASCII));
     }
 
     private JsonWriter appendLiteral(String value) {

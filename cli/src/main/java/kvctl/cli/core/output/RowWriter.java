@@ -163,8 +163,7 @@ public final class RowWriter implements AutoCloseable {
                 json.endContainer(']');
             } else if (cells[i] instanceof Map<?, ?> map) {
                 json.beginContainer(name, '{');
-                map.forEach(
-                        (key, value) -> json.writeField(key.toString(), ((Number) value).longValue()));
+                map.forEach((key, value) -> json.writeField(key.toString(), ((Number) value).longValue()));
                 json.endContainer('}');
             } else {
                 json.writeField(name, cells[i] == null ? null : cells[i].toString());

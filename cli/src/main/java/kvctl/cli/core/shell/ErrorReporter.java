@@ -230,7 +230,8 @@ public final class ErrorReporter {
             json.writeField("at", shell.scriptPosition().toString());
         }
         json.writeField("retryable", error.code().retryable());
-        json.writeField("outcome", writeMayHaveBeenApplied(error.code()) || error.isPartlyDone() ? "unknown" : "not_applied");
+        json.writeField(
+                "outcome", writeMayHaveBeenApplied(error.code()) || error.isPartlyDone() ? "unknown" : "not_applied");
         return json.endContainer('}').toString();
     }
 

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.text.Bytes;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,8 +14,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CliText {
     private static final int MAX_LISTED_NODES = 10;
-
-    private static final int MAX_LENGTH_DIFFERENCE = 1000;
 
     private CliText() {}
 
@@ -106,11 +105,6 @@ public final class CliText {
         return !Character.isWhitespace(c) && !Character.isISOControl(c) && c != '\'' && c != '"' && c != '\\';
     }
 
-    /** Formats a count with a singular or plural noun, such as {@code 1 group} or {@code 2 groups}. */
-    public static String formatCount(int number, String noun) {
-        return number + " " + noun + (number == 1 ? "" : "s");
-    }
-
     /** Returns the error message for an unknown node name, with a suggestion if a similar name exists. */
     public static String unknownNodeMessage(String input, Collection<String> nodes) {
         return "There is no node '" + input + "'." + didYouMean(input, nodes);
@@ -148,39 +142,13 @@ public final class CliText {
         String best = null;
         int bestDistance = Math.max(1, input.length() / 3) + 1;
         for (String candidate : known) {
-            int distance = editDistance(input, candidate);
+            int distance = Words.editDistance(input, candidate);
             if (distance < bestDistance) {
                 best = candidate;
                 bestDistance = distance;
             }
         }
         return best;
-    }
-
-    /**
-     * Returns the edit distance between two strings, counting insertions, deletions, substitutions and transpositions
-     * of adjacent characters (optimal string alignment). If their lengths are very different, returns an upper bound
-     * without building the table.
-     */
-    public static int editDistance(String a, String b) {
-        if (Math.abs(a.length() - b.length()) > MAX_LENGTH_DIFFERENCE) {
-            return Math.max(a.length(), b.length());
-        }
-        int[][] d = new int[a.length() + 1][b.length() + 1];
-        for (int i = 0; i <= a.length(); i++) {
-            for (int j = 0; j <= b.length(); j++) {
-                if (i == 0 || j == 0) {
-                    d[i][j] = i + j;
-                    continue;
-                }
-                int replace = d[i - 1][j - 1] + (a.charAt(i - 1) == b.charAt(j - 1) ? 0 : 1);
-                d[i][j] = Math.min(replace, Math.min(d[i - 1][j], d[i][j - 1]) + 1);
-                if (i > 1 && j > 1 && a.charAt(i - 1) == b.charAt(j - 2) && a.charAt(i - 2) == b.charAt(j - 1)) {
-                    d[i][j] = Math.min(d[i][j], d[i - 2][j - 2] + 1);
-                }
-            }
-        }
-        return d[a.length()][b.length()];
     }
 
     /** Joins arguments into a command line, quoted so that a shell parses it back into the same arguments. */

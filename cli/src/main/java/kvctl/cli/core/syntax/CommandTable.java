@@ -310,10 +310,6 @@ public final class CommandTable {
         return GROUPS;
     }
 
-    public static Iterable<CommandInfo> commands() {
-        return COMMANDS.values();
-    }
-
     /** Returns the index of the first argument after the global options, or the number of arguments if there is none. */
     public static int indexOfCommand(String... args) {
         for (int i = 0; i < args.length; i++) {

@@ -14,8 +14,8 @@ import kvctl.check.HistoryFormat;
 import kvctl.cli.core.monitor.MessageFormatter;
 import kvctl.cli.core.monitor.MessageLogReader;
 import kvctl.cli.program.grader.ScenarioExecution.Step;
-import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cli.program.process.EmbeddedProgramCluster;
+import kvctl.text.TimeOfDay;
 
 /** Saves the evidence of a failed scenario. */
 final class FailureFiles {
@@ -66,6 +66,6 @@ final class FailureFiles {
     }
 
     private static String formatStep(Step step) {
-        return ExternalProgramDiagnostic.formatTimeOfDay(step.atMs()) + "  " + step.text();
+        return TimeOfDay.format(step.atMs()) + "  " + step.text();
     }
 }

@@ -6,9 +6,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.time.Instant;
-import java.time.ZoneId;
-import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -16,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.text.Bytes;
+import kvctl.text.TimeOfDay;
 
 /**
  * A warning about incorrect behavior of an external program.
@@ -94,11 +92,6 @@ public record ExternalProgramDiagnostic(long atMs, String node, Kind kind, Strin
 
     /** Returns the text prefixed with the time of day, as in {@code 14:03:07.215 n2 ...}. */
     public String formatWithTime() {
-        return formatTimeOfDay(atMs) + " " + text;
-    }
-
-    public static String formatTimeOfDay(long atMs) {
-        return DateTimeFormatter.ofPattern("HH:mm:ss.SSS")
-                .format(Instant.ofEpochMilli(atMs).atZone(ZoneId.systemDefault()));
+        return TimeOfDay.format(atMs) + " " + text;
     }
 }

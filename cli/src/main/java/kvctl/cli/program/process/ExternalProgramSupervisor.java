@@ -14,7 +14,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cli.program.host.ExternalProgramHost;
 import kvctl.cli.program.host.ExternalProgramNode;
 import kvctl.cluster.local.ClusterDir;
@@ -24,6 +23,7 @@ import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.cluster.process.LogTail;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.node.topology.Topology;
+import kvctl.text.TimeOfDay;
 
 /**
  * Supervises one run of an external program, from its start until its whole {@link ProgramProcessTree} has exited.
@@ -54,7 +54,7 @@ final class ExternalProgramSupervisor {
 
     /** The line that separates this run's log output from that of the previous run. */
     private final String restartMarker =
-            "--- started again at " + ExternalProgramDiagnostic.formatTimeOfDay(System.currentTimeMillis()) + " ---";
+            "--- started again at " + TimeOfDay.format(System.currentTimeMillis()) + " ---";
 
     private volatile boolean hasLogged;
     private volatile boolean wasReady;

@@ -120,10 +120,10 @@ public final class BrowserMain {
     }
 
     private static String resultToJson(CommandResult result) {
-        JsonWriter json =
-                new JsonWriter().beginContainer('{').writeField("code", result.exitCode());
+        JsonWriter json = new JsonWriter().beginContainer('{').writeField("code", result.exitCode());
         json.writeField("out", result.output().isEmpty() ? null : result.output());
-        return json.writeField("err", result.error() == null ? "" : result.error().getMessage())
+        return json.writeField(
+                        "err", result.error() == null ? "" : result.error().getMessage())
                 .endContainer('}')
                 .toString();
     }

@@ -40,8 +40,7 @@ record CommandOutput(boolean isJson) {
 
     /** Begins a JSON object with the field {@code rows}. The caller may add fields, and must end the object. */
     static JsonWriter beginRows(List<String> columns, List<Object[]> rows) {
-        JsonWriter json =
-                new JsonWriter().beginContainer('{').beginContainer("rows", '[');
+        JsonWriter json = new JsonWriter().beginContainer('{').beginContainer("rows", '[');
         rows.forEach(row -> writeRow(json, columns, row));
         return json.endContainer(']');
     }

@@ -139,7 +139,8 @@ final class SimulatedMessages {
             json.beginContainer("fields", '{');
             json.writeField("term", Long.toString(each.message.term()));
             for (int i = 1; i < description.size(); i += 2) {
-                json.writeField(description.get(i).toString(), description.get(i + 1).toString());
+                json.writeField(
+                        description.get(i).toString(), description.get(i + 1).toString());
             }
             json.endContainer('}').endContainer('}');
         }

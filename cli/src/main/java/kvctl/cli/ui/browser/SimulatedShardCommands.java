@@ -15,7 +15,6 @@ import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.output.JsonWriter;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.ui.lesson.LessonCluster;
 import kvctl.client.KvClient;
 import kvctl.node.controller.PlacementComparison;
@@ -32,6 +31,7 @@ import kvctl.text.Bytes;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 
 /**
  * The commands that show and change the assignment of shards in a {@link SimulatedShardedCluster}. An instance runs one
@@ -126,7 +126,7 @@ record SimulatedShardCommands(SimulatedShardedCluster cluster, KvClient client, 
                     ? ShardStatusView.fetch(client)
                             .thenApply(view -> encodePlan(plan, view, comparesPlacements, options.vnodes))
                     : CompletableFuture.completedFuture(
-                            CliText.formatCount(
+                            Words.formatCount(
                                             plan.before().movesTo(plan.after()).size(), "shard") + " would move"));
         }
         return planned.thenCompose(this::requireQuorums)
@@ -200,10 +200,11 @@ record SimulatedShardCommands(SimulatedShardedCluster cluster, KvClient client, 
         JsonWriter json = CommandOutput.beginRows(List.of("shard", "from", "to", "keys", "data_bytes"), rows);
         json.writeField("configuration", plan.after().number());
         json.writeField("moves", moves.size());
-        json.writeField("keys", 
-                        moves.stream().mapToLong(move -> keys[move.shardId()]).sum());
-        json.writeField("total_bytes", 
-                        moves.stream().mapToLong(move -> bytes[move.shardId()]).sum());
+        json.writeField(
+                "keys", moves.stream().mapToLong(move -> keys[move.shardId()]).sum());
+        json.writeField(
+                "total_bytes",
+                moves.stream().mapToLong(move -> bytes[move.shardId()]).sum());
         json.writeField("why", plan.why());
         if (comparesPlacements) {
             json.writeField("total_keys", Arrays.stream(keys).sum());

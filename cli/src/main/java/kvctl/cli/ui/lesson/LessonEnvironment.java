@@ -2,12 +2,12 @@ package kvctl.cli.ui.lesson;
 
 import java.util.List;
 import kvctl.cli.core.monitor.ClusterSnapshot;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.ui.lesson.LessonCluster.CommandRunMode;
 import kvctl.cluster.SlowMotion;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,7 +59,7 @@ final class LessonEnvironment {
     String findClusterProblem() {
         String healthProblem = cluster.findHealthProblem();
         int faultCount = healthProblem == null ? activeFaultIds().size() : 0;
-        return faultCount > 0 ? CliText.formatCount(faultCount, "active fault") : healthProblem;
+        return faultCount > 0 ? Words.formatCount(faultCount, "active fault") : healthProblem;
     }
 
     /** Records the current state as the one that the lesson itself has produced. */

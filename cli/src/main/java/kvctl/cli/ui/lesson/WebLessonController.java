@@ -68,9 +68,7 @@ public final class WebLessonController {
             JsonWriter json = new JsonWriter()
                     .beginContainer('{')
                     .writeField("code", e.code().code());
-            return json.writeField("err", e.getMessage())
-                    .endContainer('}')
-                    .toString();
+            return json.writeField("err", e.getMessage()).endContainer('}').toString();
         }
     }
 

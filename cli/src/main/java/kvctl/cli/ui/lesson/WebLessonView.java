@@ -325,12 +325,9 @@ final class WebLessonView implements LessonView {
 
     private synchronized void publishSlide() {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.writeField("name", lesson.name())
-                .writeField("title", lesson.title());
-        json.writeField("step", step)
-                .writeField("steps", lesson.steps().size());
-        json.writeField("view", visualizationId)
-                .writeField("holds", isFrozen);
+        json.writeField("name", lesson.name()).writeField("title", lesson.title());
+        json.writeField("step", step).writeField("steps", lesson.steps().size());
+        json.writeField("view", visualizationId).writeField("holds", isFrozen);
         json.writeField("question", question);
         json.writeField("questionId", questionId);
         json.writeField("takeaway", takeaway);
@@ -350,14 +347,11 @@ final class WebLessonView implements LessonView {
         json.endContainer(']');
         json.writeField("text", text).beginContainer("choices", '[');
         choices.forEach(json::writeString);
-        json.endContainer(']')
-                .writeField("guess", guess)
-                .writeField("answer", answer);
+        json.endContainer(']').writeField("guess", guess).writeField("answer", answer);
         json.writeField("verdict", verdict)
                 .writeField("command", command)
                 .writeField("result", awaitedCondition == null ? result : "waiting until " + awaitedCondition + " …");
-        json.writeField("waits", promptState)
-                .writeField("turn", promptNumber);
+        json.writeField("waits", promptState).writeField("turn", promptNumber);
         slides.accept(json.endContainer('}').toString());
     }
 }

@@ -15,10 +15,10 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
-import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.text.TimeOfDay;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
@@ -169,7 +169,7 @@ final class MessageTimelinePrinter {
                 first == null || last == null
                         ? "No message has been logged yet."
                         : "No message matches. The log goes from "
-                                + ExternalProgramDiagnostic.formatTimeOfDay(first.loggedUs() / 1000) + " to "
-                                + ExternalProgramDiagnostic.formatTimeOfDay(last.loggedUs() / 1000) + ".");
+                                + TimeOfDay.format(first.loggedUs() / 1000) + " to "
+                                + TimeOfDay.format(last.loggedUs() / 1000) + ".");
     }
 }

@@ -8,9 +8,9 @@ import kvctl.cli.core.monitor.MessageFormatter;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
-import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cli.program.host.MessageLogEntry.Outcome;
+import kvctl.text.TimeOfDay;
 
 /**
  * Renders messages as a sequence diagram for a terminal. Each message is one line, with an arrow from the sender's
@@ -138,7 +138,7 @@ final class SequenceDiagramRenderer {
     private String formatTime(long atUs) {
         if (atUs / 1000 != cachedTimeMs) {
             cachedTimeMs = atUs / 1000;
-            cachedTimeText = console.colorize(Color.DIM, ExternalProgramDiagnostic.formatTimeOfDay(cachedTimeMs));
+            cachedTimeText = console.colorize(Color.DIM, TimeOfDay.format(cachedTimeMs));
         }
         return cachedTimeText;
     }

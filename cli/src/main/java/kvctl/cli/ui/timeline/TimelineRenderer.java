@@ -4,7 +4,6 @@ import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
-import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
@@ -16,13 +15,13 @@ import kvctl.cli.core.output.TextWidth;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
+import kvctl.text.TimeOfDay;
 
 /**
  * Renders cluster events for a terminal, with one column per node. If the terminal is too narrow for columns, each line
  * names its node instead.
  */
 final class TimelineRenderer {
-    private static final DateTimeFormatter TIME_FORMAT = DateTimeFormatter.ofPattern("HH:mm:ss.SSS");
     private static final int TIME_WIDTH = 12;
     private static final int GAP = 2;
 
@@ -84,7 +83,7 @@ final class TimelineRenderer {
                 day = at.toLocalDate();
                 lines.add(console.colorize(Color.DIM, day.toString()));
             }
-            lines.addAll(renderEvent(each, console.colorize(Color.DIM, TIME_FORMAT.format(at))));
+            lines.addAll(renderEvent(each, console.colorize(Color.DIM, TimeOfDay.format(event.atMs()))));
         }
         return lines;
     }

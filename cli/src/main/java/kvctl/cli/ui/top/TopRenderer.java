@@ -1,8 +1,5 @@
 package kvctl.cli.ui.top;
 
-import java.time.Instant;
-import java.time.ZoneId;
-import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -24,7 +21,6 @@ import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.output.TextWidth;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.ui.top.HotkeyCommandRunner.CommandStatus;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.MigrationStatus;
@@ -33,6 +29,8 @@ import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
+import kvctl.text.TimeOfDay;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,7 +38,6 @@ import org.jspecify.annotations.Nullable;
  * help. The same input always produces the same lines.
  */
 public final class TopRenderer {
-    private static final DateTimeFormatter TIME_FORMAT = DateTimeFormatter.ofPattern("HH:mm:ss");
 
     /**
      * The number of screen lines needed regardless of the number of groups and nodes: the title, empty lines, table
@@ -167,7 +164,7 @@ public final class TopRenderer {
 
     private void addOmittedItemCountLine(List<String> lines, int hidden, String noun, String keys) {
         if (hidden > 0) {
-            String more = hidden + " more " + noun + (hidden == 1 ? "" : "s") + ": press " + keys;
+            String more = hidden + " more " + Words.pluralize(hidden, noun) + ": press " + keys;
             lines.add(console.colorize(Color.DIM, TextWidth.truncate("  " + more, columns)));
         }
     }
@@ -205,7 +202,7 @@ public final class TopRenderer {
                 snapshot.map().steering().needsResume() && snapshot.map().moves() > 0;
         String summary = nodes
                 + (responds && hasOutage
-                        ? "; " + available + " of " + CliText.formatCount(shards, "shard") + " available"
+                        ? "; " + available + " of " + Words.formatCount(shards, "shard") + " available"
                         : "")
                 + (responds && isPaused ? "; migrations are paused" : "");
         String name = TextWidth.truncate(
@@ -291,7 +288,7 @@ public final class TopRenderer {
         }
         return group.margin() == 0
                 ? "can't lose another node"
-                : "survives " + CliText.formatCount(group.margin(), "more failure");
+                : "survives " + Words.formatCount(group.margin(), "more failure");
     }
 
     // --- nodes ---
@@ -429,7 +426,7 @@ public final class TopRenderer {
                 : event.kind().equals("steps-down") || isWarning
                         ? Color.RED
                         : EventFormatter.isNodeLevelEvent(event) ? Color.YELLOW : Color.PLAIN;
-        String time = TIME_FORMAT.format(Instant.ofEpochMilli(event.atMs()).atZone(ZoneId.systemDefault()));
+        String time = TimeOfDay.formatWholeSeconds(event.atMs());
         String shown = Bytes.toPrintable(Bytes.fromText(text), false);
         return console.colorize(Color.DIM, time)
                 + " ".repeat(COLUMN_GAP)

@@ -20,10 +20,10 @@ import kvctl.cli.core.monitor.MessageFilter;
 import kvctl.cli.core.monitor.MessageFormatter;
 import kvctl.cli.core.monitor.MessageLogReader;
 import kvctl.cli.core.output.JsonWriter;
-import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.text.TimeOfDay;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
@@ -105,7 +105,7 @@ final class SequenceDiagramPager {
         JsonWriter json = new JsonWriter()
                 .beginContainer('{')
                 .writeField("at", atUs)
-                .writeField("time", ExternalProgramDiagnostic.formatTimeOfDay(atUs / 1000));
+                .writeField("time", TimeOfDay.format(atUs / 1000));
         MessageLogEntry first = files.firstMessage();
         MessageLogEntry last = files.lastMessage();
         json.writeField("first", first == null ? atUs : first.loggedUs());
@@ -151,9 +151,7 @@ final class SequenceDiagramPager {
     }
 
     private static void writeRow(JsonWriter json, List<String> nodes, DiagramRow row) {
-        json.beginContainer('{')
-                .writeField("at", row.atUs())
-                .writeField("time", ExternalProgramDiagnostic.formatTimeOfDay(row.atUs() / 1000));
+        json.beginContainer('{').writeField("at", row.atUs()).writeField("time", TimeOfDay.format(row.atUs() / 1000));
         MessageLogEntry message = row.message();
         if (message == null) {
             json.writeField("text", row.mark().text())
@@ -163,10 +161,11 @@ final class SequenceDiagramPager {
             json.writeField("to", MessageFilter.diagramLaneOf(nodes, message.to()));
             json.writeField("way", MessageFormatter.escape(message.from() + " → " + message.to()));
             json.writeField("type", MessageFormatter.escape(message.type()));
-            json.writeField("kind", 
-                            MessageFormatter.isLost(message)
-                                    ? "lost"
-                                    : message.outcome().label());
+            json.writeField(
+                    "kind",
+                    MessageFormatter.isLost(message)
+                            ? "lost"
+                            : message.outcome().label());
             json.writeField("fate", MessageFormatter.formatDeliveryStatus(message));
             json.writeField("gist", MessageFormatter.bodyWithoutType(message));
             json.writeField("body", MessageFormatter.escape(message.body()));

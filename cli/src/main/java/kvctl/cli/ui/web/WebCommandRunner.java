@@ -72,8 +72,7 @@ final class WebCommandRunner {
                 code = shell.errorReporter().report(e);
             }
         }
-        JsonWriter json =
-                new JsonWriter().beginContainer('{').writeField("code", code);
+        JsonWriter json = new JsonWriter().beginContainer('{').writeField("code", code);
         if (isReadCommand) {
             json.writeField("out", out.toString(StandardCharsets.UTF_8) + (out.isTruncated() ? TRUNCATION_NOTICE : ""));
         }

@@ -142,8 +142,7 @@ final class BenchHtmlReport {
     private String encodeChartData() {
         List<BenchTimeSeries.Bucket> buckets = timeSeries.buckets();
         long bucketNs = timeSeries.bucketNs();
-        JsonWriter json =
-                new JsonWriter().beginContainer('{').writeField("from", 0);
+        JsonWriter json = new JsonWriter().beginContainer('{').writeField("from", 0);
         json.writeField("to", Math.max(1, buckets.size()) * bucketNs);
         json.writeField("stretch", bucketNs);
         writeJsonSeries(json, "answered", buckets, bucket -> bucket.successCount);

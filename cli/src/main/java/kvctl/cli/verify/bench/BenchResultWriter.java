@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.HtmlFormatter;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ConsistencyLevels;
@@ -15,6 +14,7 @@ import kvctl.protocol.Ack;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -89,19 +89,19 @@ final class BenchResultWriter {
         }
         descriptions.add(
                 plan.isOpenLoop()
-                        ? HtmlFormatter.formatCount(plan.rate(), "request")
+                        ? Words.formatLargeCount(plan.rate(), "request")
                                 + " per second, measured from the scheduled time"
-                        : HtmlFormatter.formatCount(plan.clients(), "client"));
+                        : Words.formatLargeCount(plan.clients(), "client"));
         descriptions.add(keyCountCell(plan) + " keys that begin with " + dataset.prefix() + ", values of "
-                + HtmlFormatter.formatCount(dataset.valueBytes(), "byte"));
+                + Words.formatLargeCount(dataset.valueBytes(), "byte"));
         if (read != null) {
             descriptions.add("reads: " + read);
         }
         if (ack != null) {
             descriptions.add("writes acknowledged by the " + ack);
         }
-        descriptions.add(HtmlFormatter.formatCount(map.nodes().size(), "node") + ", "
-                + HtmlFormatter.formatCount(map.dataGroups().size(), "group"));
+        descriptions.add(Words.formatLargeCount(map.nodes().size(), "node") + ", "
+                + Words.formatLargeCount(map.dataGroups().size(), "group"));
         if (node != null) {
             descriptions.add(node.store().lasts() ? "data on disk" : "data in memory");
         }

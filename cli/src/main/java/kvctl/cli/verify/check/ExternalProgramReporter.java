@@ -14,7 +14,6 @@ import kvctl.cli.core.monitor.MessageFormatter;
 import kvctl.cli.core.monitor.MessageLogReader;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cli.verify.workload.ClusterTimeline;
@@ -24,6 +23,8 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.node.topology.HttpFormat;
 import kvctl.node.topology.Topology;
+import kvctl.text.TimeOfDay;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -123,9 +124,9 @@ final class ExternalProgramReporter {
             }
             String elections = timeline.elections().isEmpty()
                     ? ""
-                    : " and " + CliText.formatCount(timeline.elections().size(), "new leader");
+                    : " and " + Words.formatCount(timeline.elections().size(), "new leader");
             shell.printInfo(
-                    "This run, with " + CliText.formatCount(timeline.faults().size(), "fault") + elections
+                    "This run, with " + Words.formatCount(timeline.faults().size(), "fault") + elections
                             + ", found no bug. A rare one takes minutes to appear: try --for 5m --nemesis"
                             + " isolate --every 3s.");
         } else if (verdict.kind() == Verdict.Kind.UNKNOWN
@@ -216,7 +217,7 @@ final class ExternalProgramReporter {
             last.forEach(message ->
                     shell.printInfo("  " + TextWidth.truncate(MessageFormatter.formatLine(message), MAX_LINE_WIDTH)));
             shell.printInfo("More of them: " + shell.suggestedCommandPrefix() + " timeline --messages --until "
-                    + ExternalProgramDiagnostic.formatTimeOfDay(untilUs / 1000));
+                    + TimeOfDay.format(untilUs / 1000));
         }
     }
 

@@ -2,9 +2,9 @@ package kvctl.cli.verify.check;
 
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.verify.check.NemesisSchedule.FaultType;
 import kvctl.text.Durations;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -107,10 +107,11 @@ record FaultCoverage(
                         faults.stream().mapToLong(InjectedFault::failedRequests).sum();
                 long leaderChanges =
                         faults.stream().filter(InjectedFault::leaderChanged).count();
-                lines.add(type.optionName() + ": " + CliText.formatCount(faults.size(), "time") + ", for up to "
+                lines.add(type.optionName() + ": " + Words.formatCount(faults.size(), "time") + ", for up to "
                         + Durations.format(longestDurationMs(faults)) + "; "
-                        + (type.stopsProcess() ? "" : formatCount(messages, "message") + " affected, ")
-                        + formatCount(requests, "request") + " failed, " + formatCount(leaderChanges, "leader change")
+                        + (type.stopsProcess() ? "" : Words.formatCount(messages, "message") + " affected, ")
+                        + Words.formatCount(requests, "request") + " failed, "
+                        + Words.formatCount(leaderChanges, "leader change")
                         + " seen");
             }
         }
@@ -123,9 +124,5 @@ record FaultCoverage(
 
     private static long longestDurationMs(List<InjectedFault> faults) {
         return faults.stream().mapToLong(InjectedFault::durationMs).max().orElse(0);
-    }
-
-    private static String formatCount(long count, String noun) {
-        return CliText.formatCount((int) Math.min(count, Integer.MAX_VALUE), noun);
     }
 }

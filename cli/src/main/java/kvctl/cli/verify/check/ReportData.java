@@ -14,6 +14,7 @@ import kvctl.check.Verdict;
 import kvctl.cli.core.output.HtmlFormatter;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.verify.workload.ClusterTimeline;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -118,8 +119,7 @@ final class ReportData {
             long atNs = op.endNs() == Operation.OPEN ? op.startNs() : op.endNs();
             counts[op.outcome().ordinal()][(int) ((atNs - span.fromNs()) / bucketNs)]++;
         }
-        JsonWriter json =
-                new JsonWriter().beginContainer('{').writeField("bucket", bucketNs);
+        JsonWriter json = new JsonWriter().beginContainer('{').writeField("bucket", bucketNs);
         for (Operation.Outcome outcome : Operation.Outcome.values()) {
             json.beginContainer(outcome.name().toLowerCase(Locale.ROOT), '[');
             for (int count : counts[outcome.ordinal()]) {
@@ -257,7 +257,7 @@ final class ReportData {
         for (int i = 0; i < operations.size(); i += sampleInterval) {
             sample.add(operations.get(i));
         }
-        omissions.add("Of " + HtmlFormatter.formatCount(operations.size(), "operation") + " on '"
+        omissions.add("Of " + Words.formatLargeCount(operations.size(), "operation") + " on '"
                 + HtmlFormatter.formatValue(operations.get(0).key(), 100) + "', one in " + sampleInterval
                 + " is included.");
         return encodeKeyHistory(operations, sortByStartTime(sample), sampleInterval);

@@ -10,6 +10,7 @@ import kvctl.check.Operation;
 import kvctl.check.Verdict;
 import kvctl.cli.core.output.HtmlFormatter;
 import kvctl.cli.verify.workload.ClusterTimeline;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -112,7 +113,7 @@ final class ReportSummary {
                         ? "Whatever the key held before, no order of them explains the results."
                         : "They are the first operations on the key, and no order of them explains the" + " results.";
         StringBuilder out = new StringBuilder("<section id=\"failing\">\n<h2>The smallest failing window</h2>\n<p>");
-        out.append(HtmlFormatter.formatCount(window.totalOperations(), "operation"))
+        out.append(Words.formatLargeCount(window.totalOperations(), "operation"))
                 .append(" on <code>");
         out.append(HtmlFormatter.escapeHtml(HtmlFormatter.formatValue(verdict.key(), 200)))
                 .append("</code>, starting at ");

@@ -17,6 +17,7 @@ import kvctl.protocol.Fault;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.text.Durations;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -320,7 +321,7 @@ public final class RaftGroupFixture {
         context.assertSafety(last.equals(value), last + ", written at index " + index, value);
         context.logStep(
                 "%d %s, applied by %d of %d nodes up to index %d",
-                writeCount, writeCount == 1 ? "put" : "puts", applied[0], size(), index);
+                writeCount, Words.pluralize(writeCount, "put"), applied[0], size(), index);
         return index;
     }
 

@@ -121,13 +121,9 @@ final class SimulationSummary {
     }
 
     private String toJson(long realMs, FaultCoverageTable coverageTable) {
-        JsonWriter json =
-                new JsonWriter().beginContainer('{').writeField("schema", "kvctl/simulate/1");
-        json.writeField("seeds", seedCount)
-                .writeField("failed", failedCount)
-                .writeField("events", events);
-        json.writeField("simulated_ms", simulatedMs)
-                .writeField("real_ms", realMs);
+        JsonWriter json = new JsonWriter().beginContainer('{').writeField("schema", "kvctl/simulate/1");
+        json.writeField("seeds", seedCount).writeField("failed", failedCount).writeField("events", events);
+        json.writeField("simulated_ms", simulatedMs).writeField("real_ms", realMs);
         json.writeField("ratio", speedupOverRealTime(realMs)).writeFieldName("first_failed");
         if (firstFailedSeed < 0) {
             json.writeString(null);
@@ -145,19 +141,17 @@ final class SimulationSummary {
     }
 
     private void writeShrunkFailure(JsonWriter json) {
-        json.beginContainer('{')
-                .writeField("seed", shrunkFailure.outcome().seed());
-        json.writeField("of", shrunkFailure.originalFaultCount())
-                .writeField("runs", shrunkFailure.runs());
+        json.beginContainer('{').writeField("seed", shrunkFailure.outcome().seed());
+        json.writeField("of", shrunkFailure.originalFaultCount()).writeField("runs", shrunkFailure.runs());
         json.writeField("minimal", shrunkFailure.isMinimal());
         json.writeField("broken", shrunkFailure.outcome().violation().getMessage());
-        json.writeField("again", shrunkFailure.outcome().rerunCommand()
-                        + shrunkFailure.outcome().seed());
+        json.writeField(
+                "again",
+                shrunkFailure.outcome().rerunCommand() + shrunkFailure.outcome().seed());
         json.beginContainer("faults", '[');
         for (FaultSchedule.InjectedFault row : shrunkFailure.faults()) {
             json.beginContainer('{').writeField("number", row.number());
-            json.writeField("fault", row.kind().cliName())
-                    .writeField("text", row.description());
+            json.writeField("fault", row.kind().cliName()).writeField("text", row.description());
             if (row.atUs() != FaultSchedule.ALWAYS) {
                 json.writeField("at_ms", row.atUs() / 1000.0);
                 json.writeField("for_ms", row.durationUs() / 1000.0);

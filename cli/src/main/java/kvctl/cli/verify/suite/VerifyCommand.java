@@ -15,7 +15,6 @@ import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopRequest;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.program.grader.GradingOptions;
 import kvctl.cli.program.grader.MessageRole;
 import kvctl.cli.program.grader.ProgramScenario;
@@ -31,6 +30,7 @@ import kvctl.protocol.Fault;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -238,7 +238,7 @@ public final class VerifyCommand implements Callable<Integer> {
     private static String formatHeader(ShardMap map, long seed) {
         List<String> groups =
                 map.dataGroups().stream().map(ShardMap.Group::name).toList();
-        return map.clusterId() + ": " + map.nodes().size() + " nodes, " + CliText.formatCount(groups.size(), "group")
+        return map.clusterId() + ": " + map.nodes().size() + " nodes, " + Words.formatCount(groups.size(), "group")
                 + " (" + String.join(", ", groups) + "), seed " + seed;
     }
 

@@ -114,8 +114,7 @@ final class OutputFormattingTest {
      */
     @Test
     void largeJsonIntegersAreAlsoWrittenAsStrings() {
-        JsonWriter json =
-                new JsonWriter().beginContainer('{').writeField("seed", (1L << 62) + 1);
+        JsonWriter json = new JsonWriter().beginContainer('{').writeField("seed", (1L << 62) + 1);
         assertThat(json.writeField("a", 1L << 53).endContainer('}'))
                 .hasToString(
                         "{\"seed\":4611686018427387905,\"seed_text\":\"4611686018427387905\",\"a\":9007199254740992}");
