@@ -17,8 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Benchmarks on-disk storage and prints the throughput on this machine. It has no performance assertions;
- * {@code node/docs/measurements.md} quotes its results.
+ * Benchmarks on-disk storage and prints the throughput on this machine. It has no performance assertions.
  */
 @Tag("full")
 class ThroughputTest {
