@@ -53,7 +53,7 @@ public record SeedResult(
                 + (trace.isEmpty() ? "" : "\n" + trace);
     }
 
-    private static String formatCounters(List<Counter> counters) {
+    static String formatCounters(List<Counter> counters) {
         return counters.stream().map(Counter::toString).collect(Collectors.joining(", "));
     }
 }

@@ -43,6 +43,6 @@ public final class SeedResults {
                         wallClockMs / 1000,
                         simulatedMs / wallClockMs,
                         results.stream().mapToLong(SeedResult::events).sum(),
-                        formatCounters(sums));
+                        SeedResult.formatCounters(sums));
     }
 }
