@@ -357,22 +357,10 @@ public final class SimCluster {
         start(nodeId);
     }
 
-    public void pause(int nodeId) {
-        nodes.get(nodeId).pause();
-    }
-
-    public void resume(int nodeId) {
-        nodes.get(nodeId).resume();
-    }
-
     // --- network operations ---
 
     public void isolate(int nodeId) {
         network.isolate(nodeId);
-    }
-
-    public void healAllLinks() {
-        network.healAll();
     }
 
     // --- client operations ---

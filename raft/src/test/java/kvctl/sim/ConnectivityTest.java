@@ -138,7 +138,7 @@ class ConnectivityTest {
         for (int i = 0; i < 60; i++) {
             cluster.network().cutLink(i % 2 == 0 ? leader : other, i % 2 == 0 ? other : leader);
             cluster.runFor(ELECTION_TIMEOUT_MS / 5 + i % 10 * ELECTION_TIMEOUT_MS / 5);
-            cluster.healAllLinks();
+            cluster.network().healAll();
             lastIndex = cluster.commitCommand(8, 3, 4 * ELECTION_TIMEOUT_MS);
         }
         assertThat(lastIndex).isGreaterThanOrEqualTo(60);
@@ -150,13 +150,13 @@ class ConnectivityTest {
         SimCluster cluster = startFiveNodeCluster(seed);
         for (int round = 0; round < 5; round++) {
             int oldLeader = cluster.awaitLeader(10 * ELECTION_TIMEOUT_MS);
-            cluster.pause(oldLeader);
+            cluster.node(oldLeader).pause();
             cluster.read(oldLeader, () -> {});
             assertThat(cluster.runUntil(() -> cluster.leader() != 0, 10 * ELECTION_TIMEOUT_MS))
                     .isTrue();
             cluster.commitCommand(8, 4, 5_000);
             cluster.read(oldLeader, () -> {});
-            cluster.resume(oldLeader);
+            cluster.node(oldLeader).resume();
             cluster.runFor(2 * ELECTION_TIMEOUT_MS);
         }
         cluster.awaitConvergence(5_000);
@@ -170,9 +170,9 @@ class ConnectivityTest {
     void C9_pausingAndResumingAllNodesCausesNoElectionStorm(long seed) {
         SimCluster cluster = startFiveNodeCluster(seed);
         long term = highestTerm(cluster);
-        cluster.nodeIds().forEach(cluster::pause);
+        cluster.nodeIds().forEach(nodeId -> cluster.node(nodeId).pause());
         cluster.runFor(30_000);
-        cluster.nodeIds().forEach(cluster::resume);
+        cluster.nodeIds().forEach(nodeId -> cluster.node(nodeId).resume());
         cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
         cluster.commitCommand(8, 5, 5_000);
         assertThat(highestTerm(cluster) - term).isLessThanOrEqualTo(2);
@@ -230,7 +230,7 @@ class ConnectivityTest {
             for (int i = 0; i < 12; i++) {
                 cluster.commitCommand(8, 2, 5_000);
             }
-            cluster.healAllLinks();
+            cluster.network().healAll();
             cluster.runFor(50 + killedAtMs);
             cluster.restart(victim);
             cluster.commitCommand(8, 3, 10_000);

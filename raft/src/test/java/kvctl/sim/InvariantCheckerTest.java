@@ -104,7 +104,7 @@ class InvariantCheckerTest {
                     cluster.nodes().forEach(node -> cluster.isolate(node.nodeId()));
                     cluster.runFor(200);
                     forgeElection(cluster);
-                    cluster.healAllLinks();
+                    cluster.network().healAll();
                 }))
                 .contains(RaftProperty.ELECTION_SAFETY);
     }
@@ -143,7 +143,7 @@ class InvariantCheckerTest {
                                 new AppendEntriesReply(term, true, last, 0, 0, 1_000, true, 300));
                     }
                     cluster.runFor(5);
-                    cluster.healAllLinks();
+                    cluster.network().healAll();
                 }))
                 .contains(RaftProperty.COMMITTED_IS_DURABLE);
     }
@@ -180,7 +180,7 @@ class InvariantCheckerTest {
                     cluster.runUntil(() -> cluster.leader() != oldLeader && cluster.leader() != 0, 3_000);
                     cluster.propose(cluster.leader(), 8);
                     cluster.runFor(100);
-                    cluster.healAllLinks();
+                    cluster.network().healAll();
                     cluster.runFor(100);
                 }))
                 .as("without forged replies, a deposed leader grants no reads")
@@ -208,7 +208,7 @@ class InvariantCheckerTest {
                 cluster.read(oldLeader, () -> {});
             }
         }
-        cluster.healAllLinks();
+        cluster.network().healAll();
     }
 
     /**
@@ -234,7 +234,7 @@ class InvariantCheckerTest {
                     }
                     cluster.read(1, SimCluster.ReadMode.LEASE, () -> {});
                 }
-                cluster.healAllLinks();
+                cluster.network().healAll();
             }
             return false;
         } catch (PropertyViolationException violation) {

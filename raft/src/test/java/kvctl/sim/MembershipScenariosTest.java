@@ -111,7 +111,7 @@ class MembershipScenariosTest {
         awaitMembers(cluster, expectedMembers);
         cluster.network().partition(List.of(List.of(1, 5, 4), List.of(2, 3, 6)));
         cluster.runFor(10 * ELECTION_TIMEOUT_MS);
-        cluster.healAllLinks();
+        cluster.network().healAll();
         cluster.commitCommand(COMMAND_BYTES, 3, 10 * ELECTION_TIMEOUT_MS);
         awaitMembers(cluster, expectedMembers);
     }
@@ -195,7 +195,7 @@ class MembershipScenariosTest {
         assertThat(List.of(3, 4, 5))
                 .allMatch(nodeId -> status(cluster, nodeId).role() != RaftStatus.Role.LEADER)
                 .allMatch(nodeId -> status(cluster, nodeId).leaderId() == 0);
-        cluster.healAllLinks();
+        cluster.network().healAll();
         cluster.commitCommand(COMMAND_BYTES, 2, ELECTION_TIMEOUT_MS);
     }
 
@@ -214,7 +214,7 @@ class MembershipScenariosTest {
         cluster.runUntil(() -> cluster.leader() > 1, 10 * ELECTION_TIMEOUT_MS);
         cluster.commitCommand(COMMAND_BYTES, 4, 5 * ELECTION_TIMEOUT_MS);
         cluster.runFor(5 * ELECTION_TIMEOUT_MS);
-        cluster.healAllLinks();
+        cluster.network().healAll();
         cluster.commitCommand(COMMAND_BYTES, 5, 5 * ELECTION_TIMEOUT_MS);
         awaitMembers(cluster, "1,2,3,4,5");
         cluster.awaitConvergence(5 * ELECTION_TIMEOUT_MS);
@@ -233,7 +233,7 @@ class MembershipScenariosTest {
         cluster.crash(1);
         cluster.crash(2, SimDisk.CrashOutcome.WIPED);
         cluster.start(2);
-        cluster.healAllLinks();
+        cluster.network().healAll();
         cluster.runFor(20 * ELECTION_TIMEOUT_MS);
         assertThat(cluster.leader())
                 .as("S3 is the only running node with an intact disk")

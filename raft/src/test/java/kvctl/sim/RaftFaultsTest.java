@@ -178,7 +178,7 @@ class RaftFaultsTest {
                 cluster.read(leader, () -> {});
                 // Lets the read start, and some heartbeat replies arrive, before the pause.
                 cluster.simulation().runFor(300);
-                stopped.forEach(cluster::pause);
+                stopped.forEach(nodeId -> cluster.node(nodeId).pause());
                 cluster.read(leader, () -> {});
                 cluster.propose(leader, COMMAND_BYTES);
                 if (scenario == 0 && durationMs > ELECTION_TIMEOUT_MS) {
@@ -186,7 +186,7 @@ class RaftFaultsTest {
                 }
                 cluster.runFor(durationMs);
                 stopped.forEach(id -> cluster.read(id, () -> {}));
-                stopped.forEach(cluster::resume);
+                stopped.forEach(nodeId -> cluster.node(nodeId).resume());
                 cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
                 cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
                 assertThat(highestTerm(cluster) - term).as("terms").isLessThanOrEqualTo(2);
@@ -248,7 +248,7 @@ class RaftFaultsTest {
             int oldLeader = cluster.leader();
             long term = highestTerm(cluster);
             List<Integer> suspended = all ? cluster.nodeIds() : List.of(oldLeader);
-            suspended.forEach(cluster::pause);
+            suspended.forEach(nodeId -> cluster.node(nodeId).pause());
             if (!all) {
                 cluster.commitCommand(COMMAND_BYTES, 4, 2 * ELECTION_TIMEOUT_MS);
             }
@@ -256,7 +256,7 @@ class RaftFaultsTest {
             suspended.forEach(id -> cluster.node(id).setClock(1, -durationMs));
             cluster.read(oldLeader, () -> {});
             cluster.propose(oldLeader, COMMAND_BYTES);
-            suspended.forEach(cluster::resume);
+            suspended.forEach(nodeId -> cluster.node(nodeId).resume());
             cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
             cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
             assertThat(highestTerm(cluster) - term).as("terms").isLessThanOrEqualTo(2);
@@ -294,7 +294,7 @@ class RaftFaultsTest {
             assertThat(findLeaderAmong(cluster, minority))
                     .as("n%d and %s", leader, minority)
                     .isZero();
-            cluster.healAllLinks();
+            cluster.network().healAll();
             cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
         }
     }
@@ -318,7 +318,7 @@ class RaftFaultsTest {
         assertThat(cluster.leader()).isEqualTo(leader);
         assertThat(highestTerm(cluster)).isEqualTo(term);
         cluster.commitCommand(COMMAND_BYTES, 4, 2 * ELECTION_TIMEOUT_MS);
-        cluster.healAllLinks();
+        cluster.network().healAll();
         cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
     }
 
@@ -337,7 +337,7 @@ class RaftFaultsTest {
         cluster.runFor(60_000);
         assertThat(highestTerm(cluster) - term).as("new terms in one minute").isLessThanOrEqualTo(2);
         cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
-        cluster.healAllLinks();
+        cluster.network().healAll();
         cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
     }
 
@@ -369,7 +369,7 @@ class RaftFaultsTest {
                 }
                 cluster.runFor(10);
             }
-            cluster.healAllLinks();
+            cluster.network().healAll();
         }
         return cluster.invariantChecker().clientResultChecker().successfulProposalCount() - before;
     }
@@ -415,7 +415,7 @@ class RaftFaultsTest {
                 .startAll();
         int leader = cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
         long baselineMs = measureVirtualMs(cluster, () -> commitCommands(cluster, 100, 2));
-        cluster.pause(leader % 3 + 1);
+        cluster.node(leader % 3 + 1).pause();
         assertThat(measureVirtualMs(cluster, () -> commitCommands(cluster, 100, 2)))
                 .as("the baseline is %d ms", baselineMs)
                 .isLessThan(2 * baselineMs);
@@ -428,7 +428,7 @@ class RaftFaultsTest {
         assertThat(cluster.network().sentMessageCount() - sent)
                 .as("only heartbeats, and one message in each direction per command")
                 .isLessThan(1_200 * 3 * 3);
-        cluster.resume(leader % 3 + 1);
+        cluster.node(leader % 3 + 1).resume();
         cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
         cluster.awaitConvergence(2 * ELECTION_TIMEOUT_MS);
     }

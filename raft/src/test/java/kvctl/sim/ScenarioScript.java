@@ -66,7 +66,7 @@ final class ScenarioScript implements GoldenFiles.Interpreter {
             case "isolate" -> cluster.isolate(parseServerId(args[1]));
             case "cut" -> cluster.network().cutLink(parseServerId(args[1]), parseServerId(args[2]));
             case "lose" -> cluster.network().dropNextMessage(parseServerId(args[1]), parseServerId(args[2]));
-            case "heal" -> cluster.healAllLinks();
+            case "heal" -> cluster.network().healAll();
             case "run" -> cluster.runFor(Long.parseLong(args[1]));
             case "until" -> runUntilScriptCondition(args);
             case "show" -> printLogs();

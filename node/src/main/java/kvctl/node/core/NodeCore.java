@@ -126,12 +126,7 @@ public final class NodeCore {
      * @param version the kvctl release that the process runs
      */
     public record ProcessDetails(
-            long pid, long uptimeMs, long otherBytes, long rssBytes, List<String> faults, String version) {
-        /** Describes a process that has no active faults and an empty release version. */
-        public ProcessDetails(long pid, long uptimeMs, long otherBytes, long rssBytes) {
-            this(pid, uptimeMs, otherBytes, rssBytes, List.of(), "");
-        }
-    }
+            long pid, long uptimeMs, long otherBytes, long rssBytes, List<String> faults, String version) {}
 
     /**
      * Creates the core and starts the node's replicas from storage.

@@ -14,7 +14,6 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import kvctl.client.KvClient;
-import kvctl.client.KvException;
 import kvctl.node.core.NodeCore;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
@@ -40,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * violated.
  */
 public final class SimKvCluster {
-    private static final long CLIENT_TIMEOUT_MS = 4_000;
+    static final long CLIENT_TIMEOUT_MS = 4_000;
 
     /** A real {@link KvClient} together with the simulated transport that connects it to the nodes. */
     public static final class Client {
@@ -423,66 +422,11 @@ public final class SimKvCluster {
         return invariantChecker.latestShardMap();
     }
 
-    /** Returns the id of the named group in the latest shard map, or 0 if there is no such group. */
-    public int groupId(String name) {
-        ShardMap.Group group = shardMap().group(name);
-        return group == null ? 0 : group.groupId();
-    }
-
     // --- configuration changes ---
 
     /** Submits a configuration change once, without retrying it. */
     public CompletableFuture<Response.Reconfigured> submitConfigChange(Change change) {
         return admin.kv().admin().reconfigureAsync(change, 0, false);
-    }
-
-    public static Change newJoinGroupChange(String name, Integer... nodeIds) {
-        return new Change.Join(List.of(new Change.NewGroup(name, List.of(nodeIds), 1)));
-    }
-
-    /**
-     * Retries a configuration change until the controller has committed it. Its shard migrations may still be running
-     * when this method returns.
-     */
-    public Response.Reconfigured reconfigure(Change change, long limitMs) {
-        long endUs = simulation.nowUs() + limitMs * 1000;
-        while (true) {
-            CompletableFuture<Response.Reconfigured> request = submitConfigChange(change);
-            await("response from the controller", request::isDone, 2 * CLIENT_TIMEOUT_MS);
-            if (!request.isCompletedExceptionally()) {
-                return request.join();
-            }
-            KvException failure = request.handle((response, thrown) -> KvClient.failure(thrown))
-                    .join();
-            boolean canRetry = failure.code().retryable() && simulation.nowUs() < endUs;
-            RuleViolationException.throwUnless(
-                    canRetry, ClusterRule.CONVERGENCE, "%s was rejected: %s; %s", change, failure.getMessage(), this);
-            runFor(20);
-        }
-    }
-
-    /** Waits until all shard migrations of the latest configuration have finished. */
-    public void awaitMigrations(long limitMs) {
-        await("completed configuration change", () -> shardMap().moves() == 0, limitMs);
-    }
-
-    /** Waits until every group has its desired members. */
-    public void awaitDesiredMembership(long limitMs) {
-        await(
-                "completed membership change",
-                () -> servers.values().stream()
-                        .filter(server ->
-                                server.isUpAndNotPaused() && server.core().controllerStateMachine() != null)
-                        .anyMatch(server -> server.core()
-                                        .controllerStateMachine()
-                                        .desiredMembership()
-                                        .areAllChangesComplete()
-                                && server.core()
-                                                .controllerStateMachine()
-                                                .shardMap()
-                                                .revision()
-                                        == shardMap().revision()),
-                limitMs);
     }
 
     // --- final checks ---

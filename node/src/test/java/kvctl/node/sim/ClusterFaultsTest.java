@@ -487,8 +487,8 @@ class ClusterFaultsTest {
             CapturedResponse first = submitRead(leader);
             cluster.simulation().runFor(waitUs);
             leader.pause();
-            cluster.reconfigure(new Change.Move(0, "g2"), LONG_TIMEOUT_MS);
-            cluster.awaitMigrations(LONG_TIMEOUT_MS);
+            SimAdmin.reconfigure(cluster, new Change.Move(0, "g2"), LONG_TIMEOUT_MS);
+            SimAdmin.awaitMigrations(cluster, LONG_TIMEOUT_MS);
             cluster.await(load.put("k", "new"), SHORT_TIMEOUT_MS);
             CapturedResponse second = submitRead(leader);
             leader.resume();
@@ -533,8 +533,8 @@ class ClusterFaultsTest {
         for (int round = 0; round < 10; round++) {
             for (int shard = 0; shard < 2; shard++) {
                 String to = (round + shard) % 2 == 0 ? "g2" : "g1";
-                cluster.reconfigure(new Change.Move(shard, to), SHORT_TIMEOUT_MS);
-                cluster.awaitMigrations(SHORT_TIMEOUT_MS);
+                SimAdmin.reconfigure(cluster, new Change.Move(shard, to), SHORT_TIMEOUT_MS);
+                SimAdmin.awaitMigrations(cluster, SHORT_TIMEOUT_MS);
             }
         }
         assertThat(cluster.shardMap().number()).isEqualTo(21);
@@ -555,16 +555,16 @@ class ClusterFaultsTest {
                     cluster.newClient()
                             .kv()
                             .admin()
-                            .reconfigureAsync(SimKvCluster.newJoinGroupChange("g2", 4, 5, 6), 1, false),
+                            .reconfigureAsync(SimAdmin.newJoinGroupChange("g2", 4, 5, 6), 1, false),
                     cluster.newClient()
                             .kv()
                             .admin()
-                            .reconfigureAsync(SimKvCluster.newJoinGroupChange("g3", 4, 5, 6), 1, false));
+                            .reconfigureAsync(SimAdmin.newJoinGroupChange("g3", 4, 5, 6), 1, false));
             cluster.simulation().runFor(afterUs);
             int leader = cluster.leaderId(ShardMap.CONTROLLER);
             cluster.crashNode(leader);
             cluster.await("both answers", () -> requests.stream().allMatch(CompletableFuture::isDone), LONG_TIMEOUT_MS);
-            cluster.awaitMigrations(LONG_TIMEOUT_MS);
+            SimAdmin.awaitMigrations(cluster, LONG_TIMEOUT_MS);
             cluster.startNode(leader);
 
             Configuration second = cluster.await(

@@ -67,8 +67,8 @@ class DiskRollbackTest {
             cluster.network().cutLink(node, partitioned);
             cluster.network().cutLink(partitioned, node);
         });
-        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 4, 5, 6), SHORT_TIMEOUT_MS);
-        cluster.awaitMigrations(SHORT_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g2", 4, 5, 6), SHORT_TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, SHORT_TIMEOUT_MS);
         cluster.await(load.append(findKeyOfJoinedGroup(cluster), "1"), SHORT_TIMEOUT_MS);
         cluster.runFor(100);
 

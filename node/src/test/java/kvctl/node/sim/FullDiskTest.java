@@ -142,12 +142,12 @@ class FullDiskTest {
     void D12_migrationWaitsUntilTargetHasFreeDiskSpace() {
         put("0");
         setFreeDiskSpace(LOW_SPACE_BYTES, 5, 6);
-        cluster.reconfigure(new Change.Move(0, "g2"), SHORT_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(0, "g2"), SHORT_TIMEOUT_MS);
         cluster.runFor(5_000);
         assertThat(cluster.shardMap().moves()).isEqualTo(1);
         put("1");
         setFreeDiskSpace(Long.MAX_VALUE, 5, 6);
-        cluster.awaitMigrations(SHORT_TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, SHORT_TIMEOUT_MS);
         assertThat(get()).isEqualTo("1");
         cluster.awaitQuiescenceAndVerify(60_000);
     }

@@ -54,8 +54,8 @@ class LongRoundTripTest {
     }
 
     private void copyReplica() {
-        cluster.reconfigure(new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 3)))), TIMEOUT_MS);
-        cluster.awaitDesiredMembership(TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 3)))), TIMEOUT_MS);
+        SimAdmin.awaitDesiredMembership(cluster, TIMEOUT_MS);
     }
 
     private void stopAndVerify() {
@@ -69,7 +69,7 @@ class LongRoundTripTest {
         setRoundTripMs(ROUND_TRIP_MS);
         load.start();
         long untilFrozen = countRoundTrips(() -> {
-            cluster.reconfigure(new Change.Move(0, "g2"), TIMEOUT_MS);
+            SimAdmin.reconfigure(cluster, new Change.Move(0, "g2"), TIMEOUT_MS);
             awaitShardStatus(1, Status.FROZEN);
         });
         long whileFrozen = countRoundTrips(() -> awaitShardStatus(2, Status.SERVING));
@@ -80,7 +80,7 @@ class LongRoundTripTest {
 
     @Test
     void migrationSpeedsUpIfRoundTripBecomesLongWhileItRuns() {
-        cluster.reconfigure(new Change.Move(0, "g2"), TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(0, "g2"), TIMEOUT_MS);
         awaitShardStatus(2, Status.RECEIVING);
         cluster.runFor(30);
         setRoundTripMs(ROUND_TRIP_MS);
@@ -91,7 +91,7 @@ class LongRoundTripTest {
     @Test
     void shardIsNotFrozenWhileLargeChunkOfChangesIsInFlight() {
         setRoundTripMs(ROUND_TRIP_MS);
-        cluster.reconfigure(new Change.Move(0, "g2"), TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(0, "g2"), TIMEOUT_MS);
         awaitShardStatus(2, Status.RECEIVING);
         // These changes do not fit in the chunk with the last rows.
         IntStream.range(0, 180).forEach(i -> load.put("changed" + i, "x".repeat(VALUE_BYTES)));

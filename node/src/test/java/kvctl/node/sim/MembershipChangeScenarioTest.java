@@ -69,7 +69,7 @@ class MembershipChangeScenarioTest {
                 new Change.Spread(List.of(1, 2)),
                 newReplicaPlacementChange("g1", 3, 4, 5));
         for (int i = 0; i < changes.size(); i++) {
-            cluster.reconfigure(changes.get(i), LONG_TIMEOUT_MS);
+            SimAdmin.reconfigure(cluster, changes.get(i), LONG_TIMEOUT_MS);
             cluster.runFor(100 + 50 * i);
             int killed = 1 + (int) ((seed + i) % NODES);
             cluster.crashNode(killed);
@@ -91,7 +91,8 @@ class MembershipChangeScenarioTest {
         SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         for (int round = 0; round < 4; round++) {
             cluster.runFor(500);
-            cluster.reconfigure(
+            SimAdmin.reconfigure(
+                    cluster,
                     round % 2 == 0
                             ? newReplicaPlacementChange("g1", 1, 2, 4)
                             : newReplicaPlacementChange("g1", 1, 2, 3),
@@ -105,7 +106,7 @@ class MembershipChangeScenarioTest {
                     () -> cluster.server(wiped).storage().groupIds().stream()
                             .anyMatch(groupId -> cluster.server(wiped).storage().replicaId(groupId) != 0),
                     LONG_TIMEOUT_MS);
-            cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+            SimAdmin.awaitDesiredMembership(cluster, LONG_TIMEOUT_MS);
         }
         stopAndVerify(cluster, load);
     }
@@ -138,7 +139,7 @@ class MembershipChangeScenarioTest {
         assertThat(cluster.server(5).core().localGroupIds()).isEmpty();
         cluster.healLinks();
         cluster.await("another replica", () -> cluster.server(5).storage().replicaId(1) != 0, LONG_TIMEOUT_MS);
-        cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+        SimAdmin.awaitDesiredMembership(cluster, LONG_TIMEOUT_MS);
     }
 
     /**
@@ -149,15 +150,15 @@ class MembershipChangeScenarioTest {
     void D11_wipedNodeRejoinsEvenIfControllerLeaderNeverSawItsOldDisk(long seed) {
         SimKvCluster cluster = startCluster(seed);
         cluster.runFor(500);
-        cluster.reconfigure(newReplicaPlacementChange("g1", 2, 3, 4), LONG_TIMEOUT_MS);
-        cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, newReplicaPlacementChange("g1", 2, 3, 4), LONG_TIMEOUT_MS);
+        SimAdmin.awaitDesiredMembership(cluster, LONG_TIMEOUT_MS);
         cluster.server(4).crashAndWipeDisk();
         cluster.server(1).crashAndWipeDisk();
         cluster.startNode(1);
         KvClient client = cluster.newClient().kv();
         cluster.await(
                 "replica", () -> cluster.server(1).storage().replicaId(ShardMap.CONTROLLER) != 0, LONG_TIMEOUT_MS);
-        cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+        SimAdmin.awaitDesiredMembership(cluster, LONG_TIMEOUT_MS);
         for (int tries = 0; cluster.leaderId(ShardMap.CONTROLLER) != 1 && tries < 100; tries++) {
             client.admin().transferLeadershipAsync(ShardMap.CONTROLLER, 1);
             cluster.runFor(200);
@@ -169,9 +170,9 @@ class MembershipChangeScenarioTest {
                 .isTrue();
         cluster.await(
                 "replica on another disk",
-                () -> cluster.server(4).storage().replicaId(cluster.groupId("g1")) != 0,
+                () -> cluster.server(4).storage().replicaId(SimAdmin.groupId(cluster, "g1")) != 0,
                 LONG_TIMEOUT_MS);
-        cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+        SimAdmin.awaitDesiredMembership(cluster, LONG_TIMEOUT_MS);
     }
 
     /**
@@ -184,18 +185,18 @@ class MembershipChangeScenarioTest {
             SimKvCluster cluster = startCluster(seed);
             cluster.runFor(500);
             List.of(4, 5).forEach(cluster::crashNode);
-            cluster.reconfigure(newReplicaPlacementChange(group, 4, 5), LONG_TIMEOUT_MS);
+            SimAdmin.reconfigure(cluster, newReplicaPlacementChange(group, 4, 5), LONG_TIMEOUT_MS);
             cluster.runFor(1_000);
             KvClient client = cluster.newClient().kv();
             for (int i = 0; i < 20; i++) {
                 cluster.await(client.putAsync(new byte[] {(byte) i}, new byte[1]), LONG_TIMEOUT_MS);
             }
-            cluster.reconfigure(SimKvCluster.newJoinGroupChange("g3", 1, 2, 3), LONG_TIMEOUT_MS);
-            cluster.awaitMigrations(LONG_TIMEOUT_MS);
+            SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g3", 1, 2, 3), LONG_TIMEOUT_MS);
+            SimAdmin.awaitMigrations(cluster, LONG_TIMEOUT_MS);
             cluster.await(
                     client.admin().reconfigureAsync(newReplicaPlacementChange(group, 1, 2, 3), 0, false),
                     LONG_TIMEOUT_MS);
-            cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+            SimAdmin.awaitDesiredMembership(cluster, LONG_TIMEOUT_MS);
         }
     }
 
@@ -203,10 +204,10 @@ class MembershipChangeScenarioTest {
     @ForEachClusterSeed
     void M6_drainedNodeCanBeRemovedAndItsIdIsNotReused(long seed) {
         SimKvCluster cluster = startCluster(seed);
-        cluster.reconfigure(new Change.Spread(List.of(2)), LONG_TIMEOUT_MS);
-        cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
-        cluster.reconfigure(new Change.RemoveNode(2), LONG_TIMEOUT_MS);
-        cluster.reconfigure(new Change.AddNode("n6", "127.0.0.1", 9), LONG_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Spread(List.of(2)), LONG_TIMEOUT_MS);
+        SimAdmin.awaitDesiredMembership(cluster, LONG_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.RemoveNode(2), LONG_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.AddNode("n6", "127.0.0.1", 9), LONG_TIMEOUT_MS);
         cluster.await("map", () -> cluster.server(5).core().shardMap().nodes().size() == NODES, SHORT_TIMEOUT_MS);
         assertThat(cluster.shardMap().nodes().stream().map(ShardMap.Node::nodeId))
                 .containsExactly(1, 3, 4, 5, 6);
@@ -216,7 +217,7 @@ class MembershipChangeScenarioTest {
     void M12_controllerAcceptsNoMoreNodesThanTopologyAllowsEvenConcurrently() {
         SimKvCluster cluster = startCluster(1);
         for (int id = NODES + 1; id <= Topology.MAX_NODES - 2; id++) {
-            cluster.reconfigure(new Change.AddNode("n" + id, "127.0.0.1", id), LONG_TIMEOUT_MS);
+            SimAdmin.reconfigure(cluster, new Change.AddNode("n" + id, "127.0.0.1", id), LONG_TIMEOUT_MS);
         }
         var requests = IntStream.range(200, 206)
                 .mapToObj(id -> cluster.submitConfigChange(new Change.AddNode("n" + id, "127.0.0.1", id)))
@@ -227,10 +228,13 @@ class MembershipChangeScenarioTest {
                 .hasSize(2);
 
         Change next = new Change.AddNode("next", "127.0.0.1", 300);
-        assertThatThrownBy(() -> cluster.reconfigure(next, LONG_TIMEOUT_MS)).hasMessageContaining("at most 128 nodes");
-        cluster.reconfigure(new Change.RemoveNode(NODES + 1), LONG_TIMEOUT_MS);
-        assertThatThrownBy(() -> cluster.reconfigure(new Change.AddNode("N1", "127.0.0.1", 300), LONG_TIMEOUT_MS))
+        assertThatThrownBy(() -> SimAdmin.reconfigure(cluster, next, LONG_TIMEOUT_MS))
+                .hasMessageContaining("at most 128 nodes");
+        SimAdmin.reconfigure(cluster, new Change.RemoveNode(NODES + 1), LONG_TIMEOUT_MS);
+        assertThatThrownBy(() ->
+                        SimAdmin.reconfigure(cluster, new Change.AddNode("N1", "127.0.0.1", 300), LONG_TIMEOUT_MS))
                 .hasMessageContaining("differ only in case");
-        assertThat(cluster.reconfigure(next, LONG_TIMEOUT_MS).why()).isEqualTo("'next' is added as node 129.");
+        assertThat(SimAdmin.reconfigure(cluster, next, LONG_TIMEOUT_MS).why())
+                .isEqualTo("'next' is added as node 129.");
     }
 }

@@ -85,18 +85,18 @@ class MigrationLeaderFailureTest {
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(3, 6, 10, 0.3, 0.2));
         load.preloadKeys(VALUES, VALUE_BYTES).start();
         LeaderFailureTrigger trigger = new LeaderFailureTrigger(cluster, victim, step, failureMode);
-        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", target), MIGRATION_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g2", target), MIGRATION_TIMEOUT_MS);
         cluster.await("step " + step, () -> trigger.victim != 0, MIGRATION_TIMEOUT_MS);
         if (failureMode == FailureMode.DEAD) {
-            cluster.awaitMigrations(MIGRATION_TIMEOUT_MS);
+            SimAdmin.awaitMigrations(cluster, MIGRATION_TIMEOUT_MS);
         }
         cluster.runFor(700);
         cluster.startAllNodes();
-        cluster.awaitMigrations(MIGRATION_TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, MIGRATION_TIMEOUT_MS);
         load.stop();
         cluster.awaitQuiescenceAndVerify(MIGRATION_TIMEOUT_MS);
         load.runFinalChecks();
-        assertThat(cluster.shardMap().shardGroups()[SHARD]).isEqualTo(cluster.groupId("g2"));
+        assertThat(cluster.shardMap().shardGroups()[SHARD]).isEqualTo(SimAdmin.groupId(cluster, "g2"));
         assertThat(load.completedCount()).isGreaterThan(VALUES + 20);
     }
 

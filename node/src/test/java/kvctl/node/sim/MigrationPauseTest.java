@@ -52,7 +52,7 @@ class MigrationPauseTest {
         cluster.await(
                 admin.admin().updateMigrationSettingsAsync(new Request.SteerMoves(false, -1, pauseAt, phaseDelayMs)),
                 TIMEOUT_MS);
-        cluster.reconfigure(new Change.Move(0, "g2"), TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(0, "g2"), TIMEOUT_MS);
     }
 
     private @Nullable MigrationStatus reportedStatus() {
@@ -68,7 +68,7 @@ class MigrationPauseTest {
 
     private void resumeAndVerify() {
         cluster.await(admin.admin().updateMigrationSettingsAsync(false, -1), TIMEOUT_MS);
-        cluster.awaitMigrations(TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, TIMEOUT_MS);
         cluster.await(
                 "drop",
                 () -> cluster.invariantChecker().observedGroupState(SOURCE).status(0) == ShardState.Status.GONE,
@@ -160,11 +160,11 @@ class MigrationPauseTest {
                 admin.admin()
                         .updateMigrationSettingsAsync(new Request.SteerMoves(false, -1, MigrationPhase.DELETE, -1)),
                 TIMEOUT_MS);
-        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 1, 2, 3), TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g2", 1, 2, 3), TIMEOUT_MS);
         cluster.runFor(2_000);
         List<Integer> frozen = frozenShardsOfSource();
         assertThat(frozen).hasSize(2);
-        cluster.reconfigure(new Change.Move(frozen.get(1), "g1"), TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(frozen.get(1), "g1"), TIMEOUT_MS);
         admin.admin().updateMigrationSettingsAsync(false, -1);
         cluster.await("a deletion", () -> frozenShardsOfSource().size() < 2, TIMEOUT_MS);
         assertThat(frozenShardsOfSource()).containsExactly(frozen.get(0));

@@ -61,7 +61,7 @@ class MigrationProgressTest {
 
     private static Status shardStatus(SimKvCluster cluster, String group) {
         return cluster.invariantChecker()
-                .observedGroupState(cluster.groupId(group))
+                .observedGroupState(SimAdmin.groupId(cluster, group))
                 .status(SHARD);
     }
 
@@ -130,7 +130,7 @@ class MigrationProgressTest {
         for (int i = 0; i < 60; i++) {
             String from = i % 2 == 0 ? "g1" : "g2";
             String to = i % 2 == 0 ? "g2" : "g1";
-            cluster.reconfigure(new Change.Move(SHARD, to), SHORT_TIMEOUT_MS);
+            SimAdmin.reconfigure(cluster, new Change.Move(SHARD, to), SHORT_TIMEOUT_MS);
             // The delay before the pause request grows with each iteration, so that migrations are paused at points
             // across roughly their whole duration.
             cluster.simulation().runFor(i * (shared ? 1_500L : 300L));
@@ -141,7 +141,7 @@ class MigrationProgressTest {
             outages.assertEachShardHasOneOwner();
             cluster.await(paused, SHORT_TIMEOUT_MS);
             setMigrationPauseAndThrottle(cluster, admin, false, -1);
-            cluster.awaitMigrations(SHORT_TIMEOUT_MS);
+            SimAdmin.awaitMigrations(cluster, SHORT_TIMEOUT_MS);
             cluster.await("drop", () -> shardStatus(cluster, from) == Status.GONE, SHORT_TIMEOUT_MS);
         }
         assertThat(outages.longestOutageMs()).isLessThan(1_000);
@@ -156,8 +156,8 @@ class MigrationProgressTest {
         setMigrationPauseAndThrottle(cluster, cluster.newClient().kv(), null, 2_000);
         ShardOutageTracker outages = new ShardOutageTracker(cluster);
         long startUs = cluster.simulation().nowUs();
-        cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
-        cluster.awaitMigrations(2 * LONG_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, 2 * LONG_TIMEOUT_MS);
         assertThat(cluster.simulation().nowUs() - startUs).isGreaterThan(30_000_000);
         assertThat(outages.longestOutageMs()).isLessThan(1_000);
         stopAndVerify(cluster, load);
@@ -169,12 +169,12 @@ class MigrationProgressTest {
         SimWorkload load = createPreloadedWorkload(cluster, 60, 3_000).start();
         KvClient admin = cluster.newClient().kv();
         setMigrationPauseAndThrottle(cluster, admin, null, 1);
-        cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         cluster.await("first piece", () -> shardStatus(cluster, "g2") == Status.RECEIVING, SHORT_TIMEOUT_MS);
         cluster.runFor(10_000);
         assertThat(shardStatus(cluster, "g1")).isEqualTo(Status.COPYING);
         setMigrationPauseAndThrottle(cluster, admin, null, 0);
-        cluster.awaitMigrations(SHORT_TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, SHORT_TIMEOUT_MS);
         stopAndVerify(cluster, load);
     }
 
@@ -188,8 +188,8 @@ class MigrationProgressTest {
                 cluster.network().cutLink(other, isolated);
             }
             cluster.await("leader", () -> cluster.leaderId(1) != 0, SHORT_TIMEOUT_MS);
-            cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
-            cluster.awaitMigrations(2 * SHORT_TIMEOUT_MS);
+            SimAdmin.reconfigure(cluster, new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
+            SimAdmin.awaitMigrations(cluster, 2 * SHORT_TIMEOUT_MS);
             cluster.network().healAll();
             stopAndVerify(cluster, load);
         }
@@ -209,8 +209,8 @@ class MigrationProgressTest {
             cluster.network().cutLink(leader, 7);
         }
         ShardOutageTracker outages = new ShardOutageTracker(cluster);
-        cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
-        cluster.awaitMigrations(3 * SHORT_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, 3 * SHORT_TIMEOUT_MS);
         assertThat(cluster.leaderId(1)).isEqualTo(leader);
         assertThat(outages.longestOutageMs()).isLessThan(100);
         cluster.network().healAll();
@@ -232,8 +232,8 @@ class MigrationProgressTest {
         if (bothWays) {
             cluster.network().cutLink(leader, target);
         }
-        cluster.reconfigure(new Change.Move(SHARD, "g" + (target + 1)), SHORT_TIMEOUT_MS);
-        cluster.awaitMigrations(2 * SHORT_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(SHARD, "g" + (target + 1)), SHORT_TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, 2 * SHORT_TIMEOUT_MS);
         assertThat(cluster.leaderId(ShardMap.CONTROLLER)).isEqualTo(leader);
         cluster.network().healAll();
         stopAndVerify(cluster, load);
@@ -244,7 +244,7 @@ class MigrationProgressTest {
         SimKvCluster cluster = startCluster(1, 5, List.of(List.of(4), List.of(5)));
         SimWorkload load = createPreloadedWorkload(cluster, 40, 10_000).start();
         KvClient admin = cluster.newClient().kv();
-        cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         cluster.await("first piece", () -> shardStatus(cluster, "g2") == Status.RECEIVING, SHORT_TIMEOUT_MS);
         setMigrationPauseAndThrottle(cluster, admin, true, -1);
         assertThat(shardStatus(cluster, "g1")).isEqualTo(Status.COPYING);
@@ -255,7 +255,7 @@ class MigrationProgressTest {
         }
         ShardOutageTracker outages = new ShardOutageTracker(cluster);
         setMigrationPauseAndThrottle(cluster, admin, false, -1);
-        cluster.awaitMigrations(LONG_TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, LONG_TIMEOUT_MS);
         assertThat(outages.longestOutageMs()).isLessThan(30);
         stopAndVerify(cluster, load);
     }
@@ -276,12 +276,12 @@ class MigrationProgressTest {
         SimKvCluster cluster = new SimKvCluster(new Simulation(5), topology, limits, false).startAllNodes();
         SimWorkload load = createPreloadedWorkload(cluster, 4, 100).start();
         DirectPutSender puts = new DirectPutSender(cluster.server(4));
-        cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         for (int ms = 0; ms < 10_000 && cluster.shardMap().moves() > 0; ms++) {
             puts.sendPuts(20);
             cluster.runFor(1);
         }
-        cluster.awaitMigrations(SHORT_TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, SHORT_TIMEOUT_MS);
         stopAndVerify(cluster, load);
     }
 
@@ -329,7 +329,7 @@ class MigrationProgressTest {
             }
         }
         ShardOutageTracker outages = new ShardOutageTracker(cluster);
-        cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         for (int node = 4; node <= 6; node++) {
             if (node != leader) {
                 cluster.crashNode(node);
@@ -348,7 +348,7 @@ class MigrationProgressTest {
         assertThat(outages.longestOutageMs()).isZero();
         cluster.network().healAll();
         cluster.startAllNodes();
-        cluster.awaitMigrations(2 * SHORT_TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, 2 * SHORT_TIMEOUT_MS);
         stopAndVerify(cluster, load);
     }
 
@@ -371,7 +371,7 @@ class MigrationProgressTest {
                         .boxed()
                         .collect(Collectors.toSet()));
         CompletableFuture<Response.Reconfigured> request =
-                client.kv().admin().reconfigureAsync(SimKvCluster.newJoinGroupChange("g2", 4), 0, false);
+                client.kv().admin().reconfigureAsync(SimAdmin.newJoinGroupChange("g2", 4), 0, false);
         cluster.await("answer", request::isDone, 3 * SHORT_TIMEOUT_MS);
         assertThat(request).isCompletedExceptionally();
         KvException failure =
@@ -387,14 +387,14 @@ class MigrationProgressTest {
         SimKvCluster cluster = startCluster(16, 6, List.of(List.of(4), List.of(5)));
         SimWorkload load = createPreloadedWorkload(cluster, 16, 2_000);
         cluster.crashNode(4);
-        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g3", 6), SHORT_TIMEOUT_MS);
-        int g3 = cluster.groupId("g3");
+        SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g3", 6), SHORT_TIMEOUT_MS);
+        int g3 = SimAdmin.groupId(cluster, "g3");
         assertThat(countMigratingShards(cluster, 1)).isGreaterThan(1);
         assertThat(countMigratingShards(cluster, 2)).isGreaterThan(1);
         cluster.await("shards of the healthy source", () -> countMigratingShards(cluster, 2) == 0, SHORT_TIMEOUT_MS);
         assertThat(countMigratingShards(cluster, 1)).isGreaterThan(1);
         cluster.startAllNodes();
-        cluster.awaitMigrations(SHORT_TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, SHORT_TIMEOUT_MS);
         assertThat(cluster.shardMap().shardGroups()).contains(g3);
         stopAndVerify(cluster, load);
     }

@@ -41,7 +41,7 @@ class MinKeyVersionScenarioTest {
         KEYS.forEach(key -> await(client.putAsync(key, key)));
         byte[] lock = "lock".getBytes(UTF_8);
         long token = await(client.putAsync(lock, lock)).version();
-        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 1, 2, 3), TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g2", 1, 2, 3), TIMEOUT_MS);
         cluster.runFor(seed % 10 * 20);
 
         cluster.nodeIds().forEach(cluster::crashNode);
@@ -60,9 +60,9 @@ class MinKeyVersionScenarioTest {
                         KvException.class, e -> assertThat(e.code()).isEqualTo(KvException.Code.CONFLICT));
 
         // Key versions are raised once after a checkpoint restore. A migration or a restart must not raise them again.
-        cluster.awaitMigrations(TIMEOUT_MS);
-        cluster.reconfigure(new Change.Leave(List.of("g1")), TIMEOUT_MS);
-        cluster.awaitMigrations(TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Leave(List.of("g1")), TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, TIMEOUT_MS);
         cluster.nodeIds().forEach(cluster::crashNode);
         startWithVersionFloor();
         assertThat(await(client.scan(lock, lock, 1).rest()).get(0).version()).isEqualTo(VERSION_FLOOR);

@@ -129,13 +129,13 @@ class PlacementScenarioTest {
         cluster.crashNode(5);
         cluster.network().healAll();
         await("the replacement", () -> !hasReplicas(5));
-        cluster.awaitDesiredMembership(MINUTE_MS);
+        SimAdmin.awaitDesiredMembership(cluster, MINUTE_MS);
         assertThat(cluster.shardMap().groups())
                 .allMatch(group -> group.nodeIds().size() == 3);
 
         cluster.startNode(5);
         cluster.awaitQuiescenceAndVerify(MINUTE_MS);
-        cluster.reconfigure(new Change.Spread(List.of()), MINUTE_MS);
+        SimAdmin.reconfigure(cluster, new Change.Spread(List.of()), MINUTE_MS);
         await("a leadership for the returned node", () -> countLedBy(5) == 1);
     }
 
@@ -144,20 +144,20 @@ class PlacementScenarioTest {
         start("groups: 1\nreplicas: 3\nreplace_after: 5s", 5, id -> "host: db" + id);
         cluster.crashNode(5);
 
-        cluster.reconfigure(new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 5)))), MINUTE_MS);
+        SimAdmin.reconfigure(cluster, new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 5)))), MINUTE_MS);
 
         await("the replacement", () -> !hasReplicas(5));
-        cluster.awaitDesiredMembership(MINUTE_MS);
+        SimAdmin.awaitDesiredMembership(cluster, MINUTE_MS);
     }
 
     @Test
     void rebalanceSpreadsGroupsOverHostsAndEveryNodeLearnsTheZoneOfAnAddedOne() {
         start("groups: {g1: [n1, n2, n3], g2: [n4, n5, n6]}", 6, id -> "host: db" + (id + 1) / 2);
 
-        cluster.reconfigure(new Change.Spread(List.of()), MINUTE_MS);
-        cluster.reconfigure(new Change.AddNode("n7", "db4", 7101, "east"), MINUTE_MS);
+        SimAdmin.reconfigure(cluster, new Change.Spread(List.of()), MINUTE_MS);
+        SimAdmin.reconfigure(cluster, new Change.AddNode("n7", "db4", 7101, "east"), MINUTE_MS);
 
-        cluster.awaitDesiredMembership(MINUTE_MS);
+        SimAdmin.awaitDesiredMembership(cluster, MINUTE_MS);
         assertThat(cluster.shardMap().groups())
                 .allSatisfy(group ->
                         assertThat(group.nodeIds()).map(id -> (id + 1) / 2).containsExactly(1, 2, 3));
@@ -176,7 +176,7 @@ class PlacementScenarioTest {
                 .collect(Collectors.joining(", ", "shards: 12\ngroups: {", "}"));
         start(groups, 12, id -> "host: db" + id);
 
-        cluster.reconfigure(new Change.Spread(List.of()), MINUTE_MS);
+        SimAdmin.reconfigure(cluster, new Change.Spread(List.of()), MINUTE_MS);
 
         await("one leadership on each node", this::areLeadersEven);
     }

@@ -34,7 +34,7 @@ class PutBatchScenarioTest {
                 gets.add(load.get("k" + random.nextInt(30)));
             }
             if (burst == BURSTS / 3) {
-                cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 1, 2, 3), TIMEOUT_MS);
+                SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g2", 1, 2, 3), TIMEOUT_MS);
             }
             int leader = cluster.leaderId(1);
             if (burst % 10 == 5 && leader != 0) {
@@ -45,7 +45,7 @@ class PutBatchScenarioTest {
             }
             cluster.await("the responses to a burst", load::isIdle, TIMEOUT_MS);
         }
-        cluster.awaitMigrations(TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, TIMEOUT_MS);
         cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
         load.runFinalChecks();
         assertThat(gets).noneMatch(CompletableFuture::isCompletedExceptionally);

@@ -43,7 +43,7 @@ class RestoreScenarioTest {
             }
         }
         cluster.startAllNodes();
-        cluster.awaitMigrations(TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, TIMEOUT_MS);
         cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
         for (int shard = 0; shard < SHARDS; shard++) {
             long version = VERSION;
@@ -59,7 +59,7 @@ class RestoreScenarioTest {
 
     private void injectFaults(RandomGenerator random, int shard, int from) {
         if (shard == 1 && from == BATCH_SIZE) {
-            cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 1, 2, 3), TIMEOUT_MS);
+            SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g2", 1, 2, 3), TIMEOUT_MS);
         }
         int leader = cluster.leaderId(1);
         if (leader != 0 && random.nextInt(4) == 0) {

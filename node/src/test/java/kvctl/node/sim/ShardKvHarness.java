@@ -58,18 +58,18 @@ final class ShardKvHarness {
         List<Change.NewGroup> newGroups = IntStream.of(groups)
                 .mapToObj(group -> new Change.NewGroup(groupName(group), nodesOf(group), 1))
                 .toList();
-        cluster.reconfigure(new Change.Join(newGroups), TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Join(newGroups), TIMEOUT_MS);
     }
 
     void leaveGroups(int... groups) {
         String[] names =
                 IntStream.of(groups).mapToObj(ShardKvHarness::groupName).toArray(String[]::new);
-        cluster.reconfigure(new Change.Leave(List.of(names)), TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Leave(List.of(names)), TIMEOUT_MS);
     }
 
     /** Waits until all shard migrations of the latest configuration have finished. */
     void awaitMigrations() {
-        cluster.awaitMigrations(TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, TIMEOUT_MS);
     }
 
     void crashGroups(int... groups) {

@@ -42,8 +42,8 @@ public class SnapshotUnderLoadTest {
                 new SimWorkload(cluster, new SimWorkload.Options(12, 12, 5, 0.1, 0.6)).preloadKeys(KEYS, VALUE_BYTES);
         cluster.network().setPropagationDelayUs(ROUND_TRIP_MS * 1000L / 2);
         load.start();
-        cluster.reconfigure(new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 3)))), TIMEOUT_MS);
-        cluster.awaitDesiredMembership(TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 3)))), TIMEOUT_MS);
+        SimAdmin.awaitDesiredMembership(cluster, TIMEOUT_MS);
         load.stop();
         cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
         load.runFinalChecks();

@@ -54,8 +54,8 @@ class TtlAndWatchScenarioTest {
         List<byte[]> keys = oneKeyPerShard();
         keys.forEach(key -> commitTxn(Txn.Write.put(key, key, 8000)));
         cluster.runFor(3000);
-        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 4, 5, 6), TIMEOUT_MS);
-        cluster.awaitMigrations(TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g2", 4, 5, 6), TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, TIMEOUT_MS);
         for (byte[] key : keys) {
             assertThat(await(client.getAsync(key)).ttlMs()).isBetween(1L, 5300L);
         }
@@ -172,10 +172,10 @@ class TtlAndWatchScenarioTest {
             if (round == 5) {
                 cluster.crashNode(cluster.leaderId(1));
             } else if (round == 10) {
-                cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 4, 5, 6), TIMEOUT_MS);
+                SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g2", 4, 5, 6), TIMEOUT_MS);
             }
         }
-        cluster.awaitMigrations(TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, TIMEOUT_MS);
         keys.forEach(key -> commitTxn(Txn.Write.expire(key, 100)));
         cluster.await("all events", () -> received.size() == SHARDS * (rounds + 2), TIMEOUT_MS);
         for (byte[] key : keys) {
@@ -197,7 +197,7 @@ class TtlAndWatchScenarioTest {
         first.close();
         List<byte[]> keys = oneKeyPerShard();
         keys.forEach(key -> await(client.putAsync(key, key)));
-        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 4, 5, 6), TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g2", 4, 5, 6), TIMEOUT_MS);
         cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
 
         List<KeyEvent> received = new ArrayList<>();

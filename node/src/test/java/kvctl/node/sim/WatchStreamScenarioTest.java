@@ -51,8 +51,8 @@ class WatchStreamScenarioTest {
         cluster.crashNode(cluster.leaderId(1));
         put("k7", "after the election");
         put("k2999", "after the election");
-        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 4, 5, 6), TIMEOUT_MS);
-        cluster.awaitMigrations(TIMEOUT_MS);
+        SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g2", 4, 5, 6), TIMEOUT_MS);
+        SimAdmin.awaitMigrations(cluster, TIMEOUT_MS);
         IntStream.range(0, 20).forEach(i -> put("k" + i, "after the migration"));
 
         assertThat(takeValues(watches.get(7), 3))
