@@ -3,6 +3,7 @@ package kvctl.node;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.lang.reflect.Field;
 import java.net.BindException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -13,13 +14,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
+import kvctl.node.gateway.Gateway;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
@@ -29,7 +33,7 @@ import kvctl.protocol.Response;
 import kvctl.storage.common.OpenFileLimit;
 
 /** A test fixture that runs the nodes of a cluster inside the test's JVM, on real sockets and disks. */
-final class TestCluster implements AutoCloseable {
+public final class TestCluster implements AutoCloseable {
     /**
      * Node settings with a long election timeout, so that leaders survive pauses of several seconds on a busy machine.
      * They are for tests that rely on the leader staying the same.
@@ -59,7 +63,7 @@ final class TestCluster implements AutoCloseable {
      * @param groups the YAML value of {@code groups:} in the topology, for example <code>{ g1: [n1, n2] }</code>
      * @param settings the YAML value of {@code node:} in the topology
      */
-    TestCluster(Path directory, int nodes, String groups, String settings) throws IOException {
+    public TestCluster(Path directory, int nodes, String groups, String settings) throws IOException {
         this.directory = directory;
         StringBuilder yaml = new StringBuilder("cluster: test\nshards: 8\nnodes:\n");
         List<Integer> ports = findFreePorts(nodes);
@@ -151,7 +155,7 @@ final class TestCluster implements AutoCloseable {
         return this;
     }
 
-    TestCluster startAll() {
+    public TestCluster startAll() {
         topology.nodes().forEach(node -> start(node.id()));
         return this;
     }
@@ -198,6 +202,24 @@ final class TestCluster implements AutoCloseable {
         return running.get(nodeId).networkThreads();
     }
 
+    /** Runs a task on the event loop of a node's gateway, and returns its result. */
+    public <T> T callOnGateway(int nodeId, Function<Gateway, T> task) {
+        Gateway gateway = (Gateway) readField(readField(running.get(nodeId), "server"), "gateway");
+        return CompletableFuture.supplyAsync(
+                        () -> task.apply(gateway), networkThreads(nodeId).clients())
+                .join();
+    }
+
+    private static Object readField(Object owner, String name) {
+        try {
+            Field field = owner.getClass().getDeclaredField(name);
+            field.setAccessible(true);
+            return field.get(owner);
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError(e.getMessage(), e);
+        }
+    }
+
     MemoryBudget memoryBudget(int nodeId) {
         return running.get(nodeId).memoryBudget();
     }
@@ -235,7 +257,7 @@ final class TestCluster implements AutoCloseable {
     /**
      * Waits until a running node leads the group and has committed an entry in its term, and returns that node's id.
      */
-    int awaitLeader(int groupId) {
+    public int awaitLeader(int groupId) {
         int[] leader = new int[1];
         await().atMost(Duration.ofSeconds(40))
                 .pollInterval(Duration.ofMillis(20))
