@@ -366,8 +366,8 @@
   </build>
   <profiles>
     <profile>
-      <!-- Limits the integration tests to those tagged "smoke"; see the profile of this name in the parent POM. None of
-           them uses the in-browser simulator, so it is not built. -->
+      <!-- Limits the integration tests to those tagged "smoke"; see the profile of this name in the parent POM. The
+           in-browser simulator is compiled after the unit tests, so that `mvn test` does not wait for it. -->
       <id>quick</id>
       <activation>
         <property>
@@ -381,16 +381,7 @@
             <artifactId>teavm-maven-plugin</artifactId>
             <executions>
               <execution>
-                <phase>none</phase>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <artifactId>maven-antrun-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>page</id>
-                <phase>none</phase>
+                <phase>prepare-package</phase>
               </execution>
             </executions>
           </plugin>
