@@ -56,7 +56,8 @@ public final class CertificateChains {
      * Returns the chain extended by the intermediate CAs that it is missing and that are among {@code authorities}. The
      * other end of a connection may know only the root CA.
      */
-    public static List<X509Certificate> withIntermediates(List<X509Certificate> chain, List<X509Certificate> authorities) {
+    public static List<X509Certificate> withIntermediates(
+            List<X509Certificate> chain, List<X509Certificate> authorities) {
         return extend(
                 chain, authorities.stream().filter(each -> !isSelfIssued(each)).toList());
     }
@@ -67,8 +68,7 @@ public final class CertificateChains {
         while (!isSelfIssued(last(extended))) {
             X509Certificate issuer = null;
             for (X509Certificate each : candidates) {
-                boolean expiresLater =
-                        issuer == null || expiryMs(each) > expiryMs(issuer);
+                boolean expiresLater = issuer == null || expiryMs(each) > expiryMs(issuer);
                 if (expiresLater && !extended.contains(each) && isSignedBy(last(extended), each)) {
                     issuer = each;
                 }

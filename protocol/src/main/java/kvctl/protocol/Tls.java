@@ -111,7 +111,8 @@ public final class Tls {
         for (X509Certificate each : authorities) {
             latestCaExpiryMs = Math.max(latestCaExpiryMs, CertificateChains.expiryMs(each));
             issuerExpiryMs = Math.max(
-                    issuerExpiryMs, each.getSubjectX500Principal().equals(issuer) ? CertificateChains.expiryMs(each) : 0);
+                    issuerExpiryMs,
+                    each.getSubjectX500Principal().equals(issuer) ? CertificateChains.expiryMs(each) : 0);
         }
         return new Ends(chainExpiryMs, issuerExpiryMs == 0 ? latestCaExpiryMs : issuerExpiryMs);
     }

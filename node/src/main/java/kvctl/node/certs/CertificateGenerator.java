@@ -153,8 +153,10 @@ public final class CertificateGenerator {
         }
         List<X509Certificate> signingChain = readSigningChain();
         List<Long> times = new ArrayList<>();
-        times.add(
-                signingChain.stream().mapToLong(CertificateChains::expiryMs).min().orElseThrow());
+        times.add(signingChain.stream()
+                .mapToLong(CertificateChains::expiryMs)
+                .min()
+                .orElseThrow());
         readCaCertificates().stream()
                 .filter(each -> !signingChain.contains(each))
                 .forEach(each -> times.add(CertificateChains.expiryMs(each)));
