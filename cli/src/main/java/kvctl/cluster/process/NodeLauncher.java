@@ -34,8 +34,7 @@ public final class NodeLauncher {
      */
     public static final String NEW_SESSION_SCRIPT = "trap '' INT HUP TSTP; "
             + "command -v setsid >/dev/null && exec setsid \"$@\"; "
-            + "command -v perl >/dev/null && exec perl -MPOSIX -e 'POSIX::setsid(); exec @ARGV' \"$@\"; "
-            + "exec \"$@\"";
+            + "command -v perl >/dev/null && exec perl -MPOSIX -e 'POSIX::setsid(); exec @ARGV' \"$@\"; exec \"$@\"";
 
     private static final String HEAP_OPTION_PATTERN = "-Xm[nsx].*|-XX:\\w*HeapSize=.*";
     private static final String GC_OPTION_PATTERN = "-XX:[+-]Use\\w*GC|-XX:\\+AggressiveHeap";

@@ -143,7 +143,7 @@ final class ReplicaPlacementPlanner {
                 name + " is not a valid node name: " + ShardingPlanner.NAME_RULE + ".");
         InvalidChangeException.throwUnless(
                 HOST_PATTERN.matcher(add.host()).matches(),
-                InvalidChangeException.quoteName(add.host()) + " is not a valid host name or " + "address.");
+                InvalidChangeException.quoteName(add.host()) + " is not a valid host name or address.");
         InvalidChangeException.throwUnless(
                 add.port() >= 1 && add.port() <= 65535, "The port must be 1 to 65535, not " + add.port() + ".");
         InvalidChangeException.throwUnless(

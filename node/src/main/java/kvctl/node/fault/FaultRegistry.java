@@ -205,13 +205,11 @@ public final class FaultRegistry {
         return rulesForNode(active.outbound, nodeId);
     }
 
-    /** Returns true if the link to the given node is cut. */
     public boolean isLinkCutTo(int nodeId) {
         LinkFaultRules rules = outboundRulesTo(nodeId);
         return rules != null && rules.isCut();
     }
 
-    /** Returns true if the link from the given node is cut. */
     public boolean isLinkCutFrom(int nodeId) {
         LinkFaultRules rules = inboundRulesFrom(nodeId);
         return rules != null && rules.isCut();

@@ -70,7 +70,7 @@ final class CsrfGuard {
                 && origin == null
                 && request.method().equals(HttpMethod.GET)) {
             throw forbidden(
-                    "This browser does not say which page sends the request, so only POST may change " + "something.");
+                    "This browser does not say which page sends the request, so only POST may change something.");
         }
     }
 

@@ -478,7 +478,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         if (!requestComplete) {
             respond(new HttpException(
                             HttpResponseStatus.REQUEST_TIMEOUT,
-                            "The body took too long: send it again, without " + "pauses.")
+                            "The body took too long: send it again, without pauses.")
                     .withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE)
                     .toReply(acceptsJson()));
         }

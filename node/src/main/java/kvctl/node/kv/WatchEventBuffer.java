@@ -288,8 +288,7 @@ public final class WatchEventBuffer {
         Response readPage(Request.Watch watch, long version, int groupId, long index) {
             if (!covers(version)) {
                 String problem = version > lastVersion
-                        ? ("is only at version %d, so version %d is from another cluster, or from before a"
-                                        + " restore")
+                        ? ("is only at version %d, so version %d is from another cluster, or from before a restore")
                                 .formatted(lastVersion, version)
                         : "was restored, or no longer keeps the events after version %d, only those after %d"
                                 .formatted(version, completeAfter);

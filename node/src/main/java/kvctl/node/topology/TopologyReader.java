@@ -252,7 +252,7 @@ final class TopologyReader {
                 source.reportProblem(
                         field.position(),
                         "the names '" + name + "' and '" + caseConflict
-                                + "' differ only in case; some file systems can't tell their directories" + " apart.");
+                                + "' differ only in case; some file systems can't tell their directories apart.");
             }
             Map<String, Field> entries = hasNoValue(field)
                     ? Map.of()

@@ -139,7 +139,6 @@ public final class XodusEngine implements StorageEngine {
                 .setGcEnabled(false);
     }
 
-    /** Returns the end address of the Xodus log. */
     public long logEndAddress() {
         return env.getLog().getHighAddress();
     }

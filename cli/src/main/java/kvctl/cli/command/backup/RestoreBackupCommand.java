@@ -47,7 +47,7 @@ import picocli.CommandLine.Parameters;
         description = "%nThe cluster must be empty; it may have different groups, nodes and shards than the one"
                 + " that was backed up. The whole file is checked before anything is written. Restored keys"
                 + " and later writes get higher versions than any before the restore, and running watches"
-                + " stop with exit code 7. A key with a TTL gets the TTL that remained when the backup was" + " taken.",
+                + " stop with exit code 7. A key with a TTL gets the TTL that remained when the backup was taken.",
         footer = {
             "  Load a backup into an empty cluster:",
             "    kvctl restore cities.backup",

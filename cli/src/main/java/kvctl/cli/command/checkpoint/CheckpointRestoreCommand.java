@@ -41,7 +41,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "%nRestores the data, the nodes, the leaders and the active faults, and which nodes were paused, killed or stopped.",
             "Everything written since then is lost. Ports stay as they are. The checkpoint is kept, so you can return to it",
-            "again. All keys get a new version, higher than any before, and existing watches exit with" + " code 7.",
+            "again. All keys get a new version, higher than any before, and existing watches exit with code 7.",
             "Clients that are connected during the restore may have to reconnect."
         },
         footer = {
@@ -55,7 +55,7 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
 
     @Parameters(
             paramLabel = "CHECKPOINT",
-            description = "The name of the checkpoint; 'checkpoint list' shows all of " + "them.")
+            description = "The name of the checkpoint; 'checkpoint list' shows all of them.")
     private String name;
 
     @Option(

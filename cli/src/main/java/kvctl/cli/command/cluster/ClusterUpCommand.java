@@ -97,7 +97,7 @@ final class ClusterUpCommand implements Callable<Integer> {
     @Option(
             names = "--name",
             paramLabel = "NAME",
-            description = "The name for a new cluster; it overrides the one in " + "the file.")
+            description = "The name for a new cluster; it overrides the one in the file.")
     private @Nullable String name;
 
     @Option(

@@ -48,7 +48,7 @@ public final class PutCommand implements Callable<Integer> {
     @Parameters(
             index = "0",
             paramLabel = "KEY",
-            description = "The key, 1 to 1024 bytes. Keys with the same {tag} " + "share a shard.")
+            description = "The key, 1 to 1024 bytes. Keys with the same {tag} share a shard.")
     private String key;
 
     @Parameters(

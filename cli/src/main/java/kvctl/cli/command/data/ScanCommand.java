@@ -27,8 +27,7 @@ import picocli.CommandLine.Parameters;
         name = "scan",
         header = "List keys and values by prefix, in key order.",
         description = "%nEach shard is read linearizably, unless --read relaxes that; different shards may be read at "
-                + "different moments. On a terminal 100 keys are shown, unless --limit is given; piped, all "
-                + "of them.",
+                + "different moments. On a terminal 100 keys are shown, unless --limit is given; piped, all of them.",
         footer = {
             "  List the keys and values that begin with user:",
             "    kvctl scan user:",

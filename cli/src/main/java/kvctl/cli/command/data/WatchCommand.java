@@ -92,7 +92,7 @@ public final class WatchCommand implements Callable<Integer> {
         }
         if (shell.settings().outputFormat() == OutputFormat.JSON && count == null && durationMs == null) {
             throw UserException.usage(
-                    "'watch' without --count or --for never stops, so its output can't be one JSON" + " document.",
+                    "'watch' without --count or --for never stops, so its output can't be one JSON document.",
                     "-o ndjson");
         }
         byte[] watched = isPrefix && key.isEmpty() ? new byte[0] : KeyTextCodec.parse(key);

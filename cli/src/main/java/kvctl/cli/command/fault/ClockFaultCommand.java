@@ -50,7 +50,7 @@ public final class ClockFaultCommand implements Callable<Integer> {
             index = "2",
             arity = "0..1",
             paramLabel = "AMOUNT",
-            description = "For back: a time, such as 5s. For " + "rate: a factor from 0.01 to 100.")
+            description = "For back: a time, such as 5s. For rate: a factor from 0.01 to 100.")
     private @Nullable String amount;
 
     @Mixin

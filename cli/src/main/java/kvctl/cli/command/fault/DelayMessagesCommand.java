@@ -32,7 +32,7 @@ public final class DelayMessagesCommand implements Callable<Integer> {
     @Parameters(
             arity = "1..*",
             paramLabel = "LINK TIME",
-            description = "The nodes or links, as for 'cut', followed by the " + "delay, such as 80ms.")
+            description = "The nodes or links, as for 'cut', followed by the delay, such as 80ms.")
     private List<String> args;
 
     @Option(names = "--jitter", paramLabel = "TIME", description = "Vary the delay by up to this time (default 0).")

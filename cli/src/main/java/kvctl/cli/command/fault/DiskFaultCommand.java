@@ -52,7 +52,7 @@ public final class DiskFaultCommand implements Callable<Integer> {
             index = "2",
             arity = "0..1",
             paramLabel = "TIME",
-            description = "For slow: how much longer a sync " + "takes, such as 50ms.")
+            description = "For slow: how much longer a sync takes, such as 50ms.")
     private @Nullable String time;
 
     @Mixin

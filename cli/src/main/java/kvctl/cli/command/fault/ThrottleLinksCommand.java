@@ -54,8 +54,7 @@ public final class ThrottleLinksCommand implements Callable<Integer> {
             // Do not send this fault to kvctl nodes: those of earlier releases close the connection on receiving an
             // unknown fault type.
             throw UserException.usage(
-                    "'throttle' needs external programs that have their own port, but this cluster runs"
-                            + " kvctl nodes.",
+                    "'throttle' needs external programs that have their own port, but this cluster runs kvctl nodes.",
                     "kvctl delay n1-n2 80ms slows down a link of any cluster");
         }
         return new FaultInjector(shell, resolver, options)

@@ -116,7 +116,7 @@ final class LineEntryReader implements EntryReader {
             throw text.syntaxError(
                     start,
                     "Is '" + first + "' a key, or a marker such as a list bullet, an email quote or a prompt?",
-                    "remove it if it is only a marker; --format lines, csv or tsv reads every line as it" + " is");
+                    "remove it if it is only a marker; --format lines, csv or tsv reads every line as it is");
         }
     }
 

@@ -67,7 +67,7 @@ public final class NodeAddCommand implements Callable<Integer> {
     @Option(
             names = "--port",
             paramLabel = "PORT",
-            description = "The port of the node (default: one above the " + "highest port in use).")
+            description = "The port of the node (default: one above the highest port in use).")
     private @Nullable Integer port;
 
     @Option(
@@ -87,7 +87,7 @@ public final class NodeAddCommand implements Callable<Integer> {
 
     @Option(
             names = "--empty",
-            description = "Add the node without replicas; 'rebalance' or 'replica add' can give it " + "some later.")
+            description = "Add the node without replicas; 'rebalance' or 'replica add' can give it some later.")
     private boolean empty;
 
     @Option(names = "--wait", paramLabel = "TIME", description = "How long to wait until the node responds.")

@@ -65,7 +65,7 @@ public final class NodeRunCommand implements Callable<Integer> {
             names = "--tokens",
             paramLabel = "DIR",
             description = "The directory with admin.token and, unless data access needs no token, data.token"
-                    + " (default: the one in the topology). --tls names the directory with the" + " certificates.")
+                    + " (default: the one in the topology). --tls names the directory with the certificates.")
     private String tokens;
 
     @Option(

@@ -47,7 +47,6 @@ enum ProcessAction {
         return pastTense;
     }
 
-    /** Returns whether this action would change a node that is in the given state. */
     boolean wouldChangeState(NodeRun.State state) {
         return switch (this) {
             case KILL, STOP -> state.alive();

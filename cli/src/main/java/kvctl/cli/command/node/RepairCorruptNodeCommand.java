@@ -68,7 +68,7 @@ final class RepairCorruptNodeCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.CONFLICT,
                     name + " keeps its data in memory.",
-                    "kvctl restart " + name + " copies it again " + "from the others");
+                    "kvctl restart " + name + " copies it again from the others");
         }
         Path data = dir.dataDir(name).resolve("env");
         Path quarantineDir = nextQuarantineDir(data);
@@ -86,7 +86,7 @@ final class RepairCorruptNodeCommand implements Callable<Integer> {
             rows.writeRow(name, quarantineDir.toString(), (System.nanoTime() - startNs) / 1_000_000);
         }
         shell.printInfo(name + " has copied everything from the others. The old data is in " + quarantineDir
-                + "; delete it when you no longer " + "need it.");
+                + "; delete it when you no longer need it.");
         return 0;
     }
 

@@ -7,7 +7,7 @@ import picocli.CommandLine.Option;
 final class RestartOptions {
     @Option(
             names = "--rolling",
-            description = "Restart one node after the other, so that clients hardly notice " + "(default).")
+            description = "Restart one node after the other, so that clients hardly notice (default).")
     private boolean rolling;
 
     @Option(names = "--at-once", description = "Stop all nodes, then start them: quicker, but clients must wait.")

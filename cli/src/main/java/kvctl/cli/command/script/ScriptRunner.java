@@ -240,8 +240,7 @@ public final class ScriptRunner {
             return shell.errorReporter()
                     .report(new UserException(
                             ExitCode.OUTPUT,
-                            "The program that reads the output has exited, so the remaining commands were"
-                                    + " not run.",
+                            "The program that reads the output has exited, so the remaining commands were not run.",
                             null));
         }
         switch (line.state()) {

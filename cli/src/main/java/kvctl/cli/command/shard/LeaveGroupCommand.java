@@ -107,7 +107,7 @@ public final class LeaveGroupCommand implements Callable<Integer> {
         ShardMap.Group group = map.group(name);
         if (group != null) {
             throw UserException.usage(
-                    "'" + name + "' is the group of the controller: it has no shards and always " + "stays.", null);
+                    "'" + name + "' is the group of the controller: it has no shards and always stays.", null);
         }
         throw UserException.usage(
                 NodeSelector.unknownGroupMessage(map, name, known),

@@ -129,7 +129,7 @@ public final class ReplicaCommand {
                 index = "1..*",
                 arity = "1..*",
                 paramLabel = "NODE",
-                description = "The nodes whose replica is " + "removed.")
+                description = "The nodes whose replica is removed.")
         private List<String> nodes;
 
         @Option(

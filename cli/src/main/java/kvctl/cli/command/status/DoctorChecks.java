@@ -226,7 +226,7 @@ final class DoctorChecks {
                         WARNING,
                         name,
                         name + " sent no health report, so most checks skip it.",
-                        "Upgrade it if it runs an older release. Otherwise check its disk and its DNS" + " server.");
+                        "Upgrade it if it runs an older release. Otherwise check its disk and its DNS server.");
             }
         }
         addOkResultIfNoFindings(

@@ -69,9 +69,7 @@ final class StatusJsonEncoder {
         for (FailureDomains.Domain domain : domains.zonesAndHosts()) {
             json.beginContainer('{').writeField("kind", DomainDiagnosis.kindOf(domain));
             json.writeField("name", domain.name());
-            json.beginContainer("needed_by", '[');
-            domains.groupsThatNeed(domain).forEach(json::writeString);
-            json.endContainer(']').endContainer('}');
+            json.writeStringsField("needed_by", domains.groupsThatNeed(domain)).endContainer('}');
         }
         json.endContainer(']');
     }
@@ -93,9 +91,7 @@ final class StatusJsonEncoder {
             json.writeField("certificate_end_ms", expiry.certificateMs());
             json.writeField("authority_end_ms", expiry.authorityMs());
         }
-        json.beginContainer("faults", '[');
-        node.status().faults().forEach(json::writeString);
-        json.endContainer(']');
+        json.writeStringsField("faults", node.status().faults());
         json.beginContainer("replicas", '[');
         node.status().replicas().forEach(replica -> writeReplica(json, view, replica));
         json.endContainer(']');

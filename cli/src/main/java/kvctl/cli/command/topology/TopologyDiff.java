@@ -190,7 +190,7 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
      */
     public UserException applyOptionRequiredError() {
         List<String> hint =
-                new ArrayList<>(List.of("--apply makes the changes while the cluster runs, with these " + "commands:"));
+                new ArrayList<>(List.of("--apply makes the changes while the cluster runs, with these commands:"));
         planCommands().forEach(command -> hint.add("  " + formatCommand(command)));
         String settings = describeSettings();
         if (!settings.isEmpty()) {

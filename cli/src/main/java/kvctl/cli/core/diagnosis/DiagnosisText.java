@@ -69,7 +69,6 @@ public final class DiagnosisText {
         return faultName(fault.id(), fault.description());
     }
 
-    /** Returns the name of the fault that has the given id and description. */
     public static String faultName(String id, String description) {
         String command = Bytes.toPrintable(Bytes.fromText(description), false)
                 .replaceFirst(" --seed -?\\d+", "")

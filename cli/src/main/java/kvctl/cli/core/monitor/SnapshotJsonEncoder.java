@@ -118,7 +118,7 @@ public final class SnapshotJsonEncoder {
             json.writeField(
                     "condition", diagnosis.node(member.nodeId()).condition().word());
             json.writeField("responds", node.isResponsive());
-            writeStrings(json.writeFieldName("faultKinds"), diagnosis.otherFaultKinds(member.nodeId()));
+            json.writeStringsField("faultKinds", diagnosis.otherFaultKinds(member.nodeId()));
             json.writeField("seen", diagnostics == null ? 0 : diagnostics.nowMs());
             json.beginContainer("replicas", '[');
             if (diagnostics != null) {
@@ -175,7 +175,7 @@ public final class SnapshotJsonEncoder {
             writeNumbers(json.beginContainer('{').writeFieldName("nodes"), side);
             json.writeField("text", text.describeSide(side)).endContainer('}');
         }
-        writeStrings(json.endContainer(']').writeFieldName("sentences"), text.problemSummary());
+        json.endContainer(']').writeStringsField("sentences", text.problemSummary());
     }
 
     /** Writes the texts of the log entries as an object whose keys have the form {@code GROUP/INDEX/TERM}. */
@@ -250,12 +250,6 @@ public final class SnapshotJsonEncoder {
         return json.endContainer(']');
     }
 
-    private static JsonWriter writeStrings(JsonWriter json, Collection<String> texts) {
-        json.beginContainer('[');
-        texts.forEach(json::writeString);
-        return json.endContainer(']');
-    }
-
     /** Writes each active fault with its rules, such as {@code cut 1>2}. Slow motion has its own field. */
     private static void writeFaults(JsonWriter json, Diagnosis diagnosis) {
         json.beginContainer('[');
@@ -265,7 +259,7 @@ public final class SnapshotJsonEncoder {
                 fault.rules().forEach(rule -> rules.add(rule.fault().text(String::valueOf)));
                 json.beginContainer('{').writeField("id", fault.id());
                 json.writeField("text", fault.description());
-                writeStrings(json.writeFieldName("rules"), rules).endContainer('}');
+                json.writeStringsField("rules", rules).endContainer('}');
             }
         }
         json.endContainer(']');

@@ -18,8 +18,7 @@ public final class ReadOptions {
     public static final String LEVEL_DESCRIPTION =
             "Read consistency. linearizable: sees every write acknowledged before the read. lease: the"
                     + " same, if the nodes' clock rates differ by at most 10 %%. stale: sees whatever any replica"
-                    + " has. stale:500ms: sees every write acknowledged more than 500 ms before the read"
-                    + " (KVCTL_READ).";
+                    + " has. stale:500ms: sees every write acknowledged more than 500 ms before the read (KVCTL_READ).";
     public static final String NODE_DESCRIPTION =
             "Read from this node, even if it is not the leader: a name, leader:GROUP, follower:GROUP,"
                     + " leader-of:KEY or follower-of:KEY. each: rotate through the replicas.";

@@ -82,6 +82,12 @@ public final class JsonWriter {
         return writeFieldName(name).writeNumericId(value);
     }
 
+    public JsonWriter writeStringsField(String name, Iterable<String> values) {
+        beginContainer(name, '[');
+        values.forEach(this::writeString);
+        return endContainer(']');
+    }
+
     /** Writes a string value, or {@code null}. */
     public JsonWriter writeString(@Nullable String value) {
         appendSeparator();

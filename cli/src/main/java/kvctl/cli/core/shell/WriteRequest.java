@@ -81,7 +81,6 @@ public record WriteRequest(
         return printResult(shell, verb, key, result);
     }
 
-    /** Prints the result of a write to the given key. */
     public static int printResult(Shell shell, String verb, byte[] key, Result result) {
         OutputFormat format = shell.settings().outputFormat();
         if (format == OutputFormat.AUTO || format == OutputFormat.RAW) {

@@ -326,7 +326,6 @@ public final class CommandTable {
         return args.length;
     }
 
-    /** Returns the subcommands of the named command. */
     public static List<CommandInfo> subcommandsOf(String name) {
         List<CommandInfo> subcommands = new ArrayList<>();
         for (CommandInfo row : COMMANDS.values()) {

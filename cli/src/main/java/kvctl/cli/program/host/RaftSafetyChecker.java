@@ -99,8 +99,7 @@ final class RaftSafetyChecker {
         }
         String conflict =
                 current.vote().isEmpty() ? "has forgotten that vote" : "then for " + truncateForMessage(current.vote());
-        return ("%s voted for %s in term %d, and %s. A node votes at most once per term, even across restarts"
-                        + " (§5.2).")
+        return ("%s voted for %s in term %d, and %s. A node votes at most once per term, even across restarts (§5.2).")
                 .formatted(node, truncateForMessage(voted.vote()), current.term(), conflict);
     }
 

@@ -172,7 +172,6 @@ final class LessonVariables {
         bindings.put("minority", minority);
     }
 
-    /** Sets the value of a lesson variable. */
     void set(String name, String value) {
         bindings.put(name, List.of(value));
     }

@@ -65,9 +65,8 @@ final class RingFigure {
     static String describeDistribution(List<String> keys) {
         JsonWriter json = new JsonWriter().beginContainer('{');
         json.writeField("kind", "distribution");
-        json.beginContainer("names", '[');
-        keys.stream().limit(NAMED_KEY_COUNT).forEach(json::writeString);
-        json.endContainer(']').beginContainer("slots", '[');
+        json.writeStringsField("names", keys.stream().limit(NAMED_KEY_COUNT).toList())
+                .beginContainer("slots", '[');
         keys.forEach(key -> json.writeNumber(Shards.hashSlot(Bytes.fromText(key))));
         return json.endContainer(']').endContainer('}').toString();
     }

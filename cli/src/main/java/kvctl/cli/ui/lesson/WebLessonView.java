@@ -336,18 +336,15 @@ final class WebLessonView implements LessonView {
         json.writeField("experimenting", hasUserExperiment.get());
         json.writeField("figure", figure);
         json.writeField("cachedGroup", cachedGroupId);
-        json.beginContainer("tokens", '[');
-        tokens.forEach(json::writeString);
-        json.endContainer(']');
+        json.writeStringsField("tokens", tokens);
         json.beginContainer("requests", '[');
         requests.forEach(request -> request.writeTo(json));
         json.endContainer(']');
-        json.beginContainer("faults", '[');
-        comingFaults.forEach(json::writeString);
-        json.endContainer(']');
-        json.writeField("text", text).beginContainer("choices", '[');
-        choices.forEach(json::writeString);
-        json.endContainer(']').writeField("guess", guess).writeField("answer", answer);
+        json.writeStringsField("faults", comingFaults);
+        json.writeField("text", text)
+                .writeStringsField("choices", choices)
+                .writeField("guess", guess)
+                .writeField("answer", answer);
         json.writeField("verdict", verdict)
                 .writeField("command", command)
                 .writeField("result", awaitedCondition == null ? result : "waiting until " + awaitedCondition + " …");

@@ -37,7 +37,7 @@ import picocli.CommandLine.Spec;
         header = "Run a put, append, get or join, and show each step with its time.",
         description = "%nShows the key's shard, group and leader, the log entry, and how long each step took."
                 + " The steps add up to the time that this command waited for the response. If a write gets"
-                + " no response, it shows which nodes have the entry. For a join, it shows which shards" + " move.",
+                + " no response, it shows which nodes have the entry. For a join, it shows which shards move.",
         footer = {
             "  Write a value, and see where the time goes:",
             "    kvctl explain put city delhi",

@@ -29,8 +29,7 @@ import picocli.CommandLine.Command;
         header = "Watch the cluster live in the terminal and inject faults.",
         description = "%nUp and Down select a node. Then p pauses or resumes it, k kills it, s starts it, and c"
                 + " isolates it from all other nodes. h removes all faults and brings all nodes back."
-                + " For each key, the screen shows"
-                + " the equivalent command. q, Esc and Ctrl-C quit.",
+                + " For each key, the screen shows the equivalent command. q, Esc and Ctrl-C quit.",
         footer = {"  Watch your cluster:", "    kvctl top", "  Watch the cluster called demo:", "    kvctl -c demo top"
         })
 public final class TopCommand implements Callable<Integer> {

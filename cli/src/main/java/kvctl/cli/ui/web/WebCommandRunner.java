@@ -105,8 +105,7 @@ final class WebCommandRunner {
         CommandTable.CommandInfo command = CommandTable.lookup(args);
         if (command == null || !(command.isAllowedInWebUi() || isShardsViewCommand(args))) {
             throw UserException.usage(
-                    "The web UI runs commands such as put, get, kill, pause, cut and heal; run others in"
-                            + " a terminal.",
+                    "The web UI runs commands such as put, get, kill, pause, cut and heal; run others in a terminal.",
                     "in a terminal: kvctl " + text.strip());
         }
         return args;

@@ -444,7 +444,7 @@ public final class CheckCommand implements Callable<Integer> {
                 names = "--for",
                 paramLabel = "TIME",
                 defaultValue = "30s",
-                description = "How long to run (default " + "30s).")
+                description = "How long to run (default 30s).")
         private String time;
 
         @Option(

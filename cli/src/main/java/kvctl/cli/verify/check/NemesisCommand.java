@@ -55,15 +55,14 @@ public final class NemesisCommand {
                 defaultValue = "kill,pause,partition,one-way,delay,drop",
                 description = "The faults to inject, separated by commas: kill, pause, partition, isolate,"
                         + " one-way, delay, drop, duplicate, reorder, clog, disk, clock, move; cut means"
-                        + " partition, isolate and one-way; or all (default:"
-                        + " kill,pause,partition,one-way,delay,drop).")
+                        + " partition, isolate and one-way; or all (default: kill,pause,partition,one-way,delay,drop).")
         private String kinds;
 
         @Option(
                 names = "--for",
                 paramLabel = "TIME",
                 defaultValue = "1m",
-                description = "How long to run (default " + "1m).")
+                description = "How long to run (default 1m).")
         private String time;
 
         @Option(names = "--seed", paramLabel = "N", description = "The random seed for the schedule (default: random).")

@@ -111,7 +111,7 @@ final class ReportSummary {
                 ? "The last one should have seen a newer value."
                 : verdict.anyStart()
                         ? "Whatever the key held before, no order of them explains the results."
-                        : "They are the first operations on the key, and no order of them explains the" + " results.";
+                        : "They are the first operations on the key, and no order of them explains the results.";
         StringBuilder out = new StringBuilder("<section id=\"failing\">\n<h2>The smallest failing window</h2>\n<p>");
         out.append(Words.formatLargeCount(window.totalOperations(), "operation"))
                 .append(" on <code>");

@@ -29,7 +29,7 @@ import picocli.CommandLine.Option;
         description = "%nThe simulation uses no real processes, network or disks, and time is virtual. Each"
                 + " seed has its own nodes, groups, load and faults, while groups join and leave and shards"
                 + " move. The same seed with the same options repeats the same run. If an invariant is"
-                + " violated, the exit code is 11, and the output shows the command that reproduces the" + " failure.",
+                + " violated, the exit code is 11, and the output shows the command that reproduces the failure.",
         footer = {
             "  Simulate 1000 clusters:",
             "    kvctl simulate --seeds 1..1000",

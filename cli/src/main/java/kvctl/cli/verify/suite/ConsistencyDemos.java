@@ -63,7 +63,7 @@ public final class ConsistencyDemos {
                         "stale",
                         "a replica that is cut off answers a stale read with an old value",
                         ConsistencyDemos::showStaleRead,
-                        "A stale read uses only one replica. It needs no majority, but may return an" + " old\nvalue."),
+                        "A stale read uses only one replica. It needs no majority, but may return an old\nvalue."),
                 createDemo(
                         "lost-write",
                         "a write that only the leader has is acknowledged, then lost",

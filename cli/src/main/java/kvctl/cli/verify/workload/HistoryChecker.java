@@ -65,8 +65,7 @@ public final class HistoryChecker {
                     String value = initialValue.isEmpty() ? "\"\"" : CliText.quote(initialValue);
                     String reason = "'" + verdict.key() + "' held " + value
                             + " before it was written. If that was its initial value, add --initial " + value
-                            + "; if the key did not exist, add --initial nil, and the verdict is"
-                            + " 'violated'";
+                            + "; if the key did not exist, add --initial nil, and the verdict is 'violated'";
                     return new Verdict(
                             Verdict.Kind.UNKNOWN,
                             verdict.key(),
