@@ -87,21 +87,5 @@ public record RaftConfig(
                     chunkBytes,
                     maxChunkBytes);
         }
-
-        /** Returns a copy of these limits with snapshot chunks of a fixed size. */
-        public Limits withChunkBytes(int bytes) {
-            return new Limits(
-                    maxMessageBytes,
-                    maxInflightMessages,
-                    maxInflightBytes,
-                    maxUncommittedBytes,
-                    maxPendingReads,
-                    maxApplyBytes,
-                    snapshotEntries,
-                    snapshotBytes,
-                    retainedEntries,
-                    bytes,
-                    bytes);
-        }
     }
 }

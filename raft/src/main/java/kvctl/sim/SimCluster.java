@@ -352,11 +352,6 @@ public final class SimCluster {
         nodes.get(nodeId).start();
     }
 
-    public void restart(int nodeId) {
-        crash(nodeId);
-        start(nodeId);
-    }
-
     // --- network operations ---
 
     public void isolate(int nodeId) {
@@ -447,14 +442,9 @@ public final class SimCluster {
         FOLLOWER
     }
 
-    /** Requests a linearizable read on a node, and runs {@code onGranted} if the read may be served. */
-    public void read(int nodeId, Runnable onGranted) {
-        read(nodeId, ReadMode.READ_INDEX, onGranted);
-    }
-
     /**
-     * Requests a linearizable read using the given mode, and also checks the freshness that the replica reports for its
-     * state.
+     * Requests a linearizable read, and runs {@code onGranted} if it may be served. Also checks the freshness that the
+     * replica reports for its state.
      */
     void read(int nodeId, ReadMode mode, Runnable onGranted) {
         SimNode node = nodes.get(nodeId);

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 /** Tests log compaction and snapshot transfer (Raft paper §7; HAZARDS S3 to S12). */
 class SnapshotPaperTest {
     private static final RaftConfig.Limits TINY_LIMITS =
-            RaftConfig.Limits.DEFAULT.withSnapshotThresholds(3, 1 << 20, 1).withChunkBytes(4);
+            TestLimits.withChunkBytes(RaftConfig.Limits.DEFAULT.withSnapshotThresholds(3, 1 << 20, 1), 4);
 
     /**
      * Creates one chunk of a snapshot from leader 2. The whole snapshot has the content "x,y" and ends at
@@ -205,9 +205,8 @@ class SnapshotPaperTest {
     @Test
     void S6_S12_followerCatchesUpAfterOneSnapshotAndLeaderLogStaysSmall() {
         int maxLogBytes = 2_000;
-        RaftHarness harness = startLeaderWithCompactedLog(RaftConfig.Limits.DEFAULT
-                .withSnapshotThresholds(3, maxLogBytes, 1)
-                .withChunkBytes(1));
+        RaftHarness harness = startLeaderWithCompactedLog(
+                TestLimits.withChunkBytes(RaftConfig.Limits.DEFAULT.withSnapshotThresholds(3, maxLogBytes, 1), 1));
         InstallSnapshot last = lastSentChunk(harness);
         long written = 20;
         for (long offset = 1; !last.done(); offset++) {
@@ -294,7 +293,7 @@ class SnapshotPaperTest {
      */
     @Test
     void S11_transferDoesNotBlockHeartbeatsOrApplyingEntries() {
-        RaftHarness harness = startLeaderWithCompactedLog(TINY_LIMITS.withChunkBytes(1));
+        RaftHarness harness = startLeaderWithCompactedLog(TestLimits.withChunkBytes(TINY_LIMITS, 1));
         InstallSnapshot last = lastSentChunk(harness);
         long index = last.lastIncludedIndex();
         String state = String.join(",", harness.machine.applied.subList(0, (int) index - 1));

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import java.util.stream.LongStream;
+import kvctl.raft.RaftConfig;
+import kvctl.raft.TestLimits;
 
 /** Tests Raft under partial connectivity, process pauses and disk failures: HAZARDS R10, R12, A8, C9, D8, D13. */
 class ConnectivityTest {
@@ -151,11 +153,11 @@ class ConnectivityTest {
         for (int round = 0; round < 5; round++) {
             int oldLeader = cluster.awaitLeader(10 * ELECTION_TIMEOUT_MS);
             cluster.node(oldLeader).pause();
-            cluster.read(oldLeader, () -> {});
+            cluster.read(oldLeader, SimCluster.ReadMode.READ_INDEX, () -> {});
             assertThat(cluster.runUntil(() -> cluster.leader() != 0, 10 * ELECTION_TIMEOUT_MS))
                     .isTrue();
             cluster.commitCommand(8, 4, 5_000);
-            cluster.read(oldLeader, () -> {});
+            cluster.read(oldLeader, SimCluster.ReadMode.READ_INDEX, () -> {});
             cluster.node(oldLeader).resume();
             cluster.runFor(2 * ELECTION_TIMEOUT_MS);
         }
@@ -218,9 +220,7 @@ class ConnectivityTest {
                 50,
                 300,
                 ELECTION_TIMEOUT_MS,
-                kvctl.raft.RaftConfig.Limits.DEFAULT
-                        .withSnapshotThresholds(5, 1 << 20, 0)
-                        .withChunkBytes(50),
+                TestLimits.withChunkBytes(RaftConfig.Limits.DEFAULT.withSnapshotThresholds(5, 1 << 20, 0), 50),
                 400);
         SimCluster cluster = new SimCluster(new Simulation(seed), options).startAll();
         int leader = cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
@@ -232,7 +232,8 @@ class ConnectivityTest {
             }
             cluster.network().healAll();
             cluster.runFor(50 + killedAtMs);
-            cluster.restart(victim);
+            cluster.crash(victim);
+            cluster.start(victim);
             cluster.commitCommand(8, 3, 10_000);
         }
         cluster.awaitConvergence(5_000);

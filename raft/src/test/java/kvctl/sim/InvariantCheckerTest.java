@@ -205,7 +205,7 @@ class InvariantCheckerTest {
             int leader = cluster.leader();
             if (leader != oldLeader) {
                 cluster.propose(leader, 8);
-                cluster.read(oldLeader, () -> {});
+                cluster.read(oldLeader, SimCluster.ReadMode.READ_INDEX, () -> {});
             }
         }
         cluster.network().healAll();

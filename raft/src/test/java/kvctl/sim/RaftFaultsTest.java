@@ -92,7 +92,8 @@ class RaftFaultsTest {
                 cluster.nodeIds().forEach(cluster::crash);
                 cluster.startAll();
             } else {
-                cluster.restart(leader);
+                cluster.crash(leader);
+                cluster.start(leader);
             }
             cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
         }
@@ -117,7 +118,8 @@ class RaftFaultsTest {
             }
             succeeded += (int)
                     proposals.stream().filter(SimCluster.Proposal::isApplied).count();
-            cluster.restart(1);
+            cluster.crash(1);
+            cluster.start(1);
         }
         cluster.awaitLeader(2 * ELECTION_TIMEOUT_MS);
         cluster.commitCommand(COMMAND_BYTES, 1, ELECTION_TIMEOUT_MS);
@@ -175,17 +177,17 @@ class RaftFaultsTest {
                 int leader = cluster.leader();
                 List<Integer> stopped =
                         scenario == 2 ? cluster.nodeIds() : List.of(scenario == 0 ? leader : leader % 5 + 1);
-                cluster.read(leader, () -> {});
+                cluster.read(leader, SimCluster.ReadMode.READ_INDEX, () -> {});
                 // Lets the read start, and some heartbeat replies arrive, before the pause.
                 cluster.simulation().runFor(300);
                 stopped.forEach(nodeId -> cluster.node(nodeId).pause());
-                cluster.read(leader, () -> {});
+                cluster.read(leader, SimCluster.ReadMode.READ_INDEX, () -> {});
                 cluster.propose(leader, COMMAND_BYTES);
                 if (scenario == 0 && durationMs > ELECTION_TIMEOUT_MS) {
                     cluster.commitCommand(COMMAND_BYTES, 4, 2 * ELECTION_TIMEOUT_MS);
                 }
                 cluster.runFor(durationMs);
-                stopped.forEach(id -> cluster.read(id, () -> {}));
+                stopped.forEach(id -> cluster.read(id, SimCluster.ReadMode.READ_INDEX, () -> {}));
                 stopped.forEach(nodeId -> cluster.node(nodeId).resume());
                 cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
                 cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
@@ -208,9 +210,10 @@ class RaftFaultsTest {
         for (int round = 0; round < 10; round++) {
             commitCommands(cluster, 10);
             int leader = cluster.leader();
-            cluster.read(leader, () -> {});
+            cluster.read(leader, SimCluster.ReadMode.READ_INDEX, () -> {});
             if (round % 3 == 2) {
-                cluster.restart(leader);
+                cluster.crash(leader);
+                cluster.start(leader);
                 cluster.awaitLeader(4 * ELECTION_TIMEOUT_MS);
             }
         }
@@ -228,7 +231,7 @@ class RaftFaultsTest {
             int jumping = round % 2 == 0 ? cluster.leader() : cluster.leader() % 5 + 1;
             long term = highestTerm(cluster);
             cluster.node(jumping).setClock(1, 3_600_000L * round);
-            cluster.read(cluster.leader(), () -> {});
+            cluster.read(cluster.leader(), SimCluster.ReadMode.READ_INDEX, () -> {});
             cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
             cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
             assertThat(highestTerm(cluster) - term).as("terms").isLessThanOrEqualTo(4);
@@ -254,7 +257,7 @@ class RaftFaultsTest {
             }
             cluster.runFor(durationMs);
             suspended.forEach(id -> cluster.node(id).setClock(1, -durationMs));
-            cluster.read(oldLeader, () -> {});
+            cluster.read(oldLeader, SimCluster.ReadMode.READ_INDEX, () -> {});
             cluster.propose(oldLeader, COMMAND_BYTES);
             suspended.forEach(nodeId -> cluster.node(nodeId).resume());
             cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
@@ -284,7 +287,7 @@ class RaftFaultsTest {
             List<SimCluster.Proposal> lost = new ArrayList<>();
             for (int nodeId : minority) {
                 lost.add(cluster.propose(nodeId, COMMAND_BYTES));
-                cluster.read(nodeId, () -> served[0] = true);
+                cluster.read(nodeId, SimCluster.ReadMode.READ_INDEX, () -> served[0] = true);
             }
             List<Integer> majority = leaderIsInMinority ? other : one;
             cluster.commitCommand(() -> findLeaderAmong(cluster, majority), COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
@@ -387,7 +390,7 @@ class RaftFaultsTest {
             for (int ms = 0; ms < 5_000; ms += 25) {
                 if (cluster.leader() != 0) {
                     cluster.propose(cluster.leader(), COMMAND_BYTES);
-                    cluster.read(cluster.leader(), () -> {});
+                    cluster.read(cluster.leader(), SimCluster.ReadMode.READ_INDEX, () -> {});
                 }
                 cluster.runFor(25);
             }

@@ -64,16 +64,6 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
             @Nullable Integer basePort,
             @Nullable Program program,
             @Nullable Integer firstNodeNumber) {
-        ClusterUpOptions(
-                @Nullable Path file,
-                @Nullable String name,
-                @Nullable Integer nodes,
-                @Nullable Integer groups,
-                @Nullable Integer basePort,
-                @Nullable Program program) {
-            this(file, name, nodes, groups, basePort, program, null);
-        }
-
         boolean hasNoTopologyOptions() {
             return file == null && nodes == null && groups == null && basePort == null && program == null;
         }

@@ -34,10 +34,6 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs, List<FaultTyp
 
     private static final double MIN_ACTIVE_FRACTION = 0.25;
 
-    NemesisSchedule(List<ScheduledFault> faults) {
-        this(faults, 0, List.of());
-    }
-
     /** Returns a schedule that injects the same faults again every {@code ms} milliseconds. */
     NemesisSchedule repeatedEvery(long ms) {
         return new NemesisSchedule(faults, ms, requestedTypes);

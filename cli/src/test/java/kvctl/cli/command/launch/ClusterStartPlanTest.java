@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests how {@link ClusterStartPlan} resolves and validates the options of {@code cluster up}. */
 class ClusterStartPlanTest {
     private static final ClusterStartPlan.ClusterUpOptions EMPTY_REQUEST =
-            new ClusterStartPlan.ClusterUpOptions(null, null, null, null, null, null);
+            new ClusterStartPlan.ClusterUpOptions(null, null, null, null, null, null, null);
 
     @TempDir
     Path home;
@@ -42,18 +42,18 @@ class ClusterStartPlanTest {
 
     @Test
     void existingClusterKeepsItsPorts() throws IOException {
-        ClusterStartPlan first =
-                ClusterStartPlan.fromRequest(home, new ClusterStartPlan.ClusterUpOptions(null, null, 2, 1, 7300, null));
+        ClusterStartPlan first = ClusterStartPlan.fromRequest(
+                home, new ClusterStartPlan.ClusterUpOptions(null, null, 2, 1, 7300, null, null));
         first.persist(Launch.PLAIN);
         ClusterStartPlan again = ClusterStartPlan.fromRequest(home, EMPTY_REQUEST);
         assertThat(again.existing()).isTrue();
         assertThat(again.topology()).isEqualTo(first.topology());
         ClusterStartPlan sameShape = ClusterStartPlan.fromRequest(
-                home, new ClusterStartPlan.ClusterUpOptions(null, null, 2, null, null, null));
+                home, new ClusterStartPlan.ClusterUpOptions(null, null, 2, null, null, null, null));
         assertThat(sameShape.topology().nodes().get(1).port()).isEqualTo(7301);
         assertThat(sameShape.matchesStoredTopology()).isTrue();
         ClusterStartPlan moved = ClusterStartPlan.fromRequest(
-                home, new ClusterStartPlan.ClusterUpOptions(null, null, null, null, 7400, null));
+                home, new ClusterStartPlan.ClusterUpOptions(null, null, null, null, 7400, null, null));
         assertThat(moved.topology().nodes().get(1).port()).isEqualTo(7401);
         assertThat(moved.matchesStoredTopology()).isFalse();
     }
@@ -63,10 +63,10 @@ class ClusterStartPlanTest {
         Path file = Files.writeString(
                 home.resolve("demo.yaml"), "nodes: 3\ntls: certs\ntokens: certs\nnode: {heap: 512m}\n");
         ClusterStartPlan first = ClusterStartPlan.fromRequest(
-                home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null));
+                home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null));
         first.persist(Launch.PLAIN);
         Topology moved = ClusterStartPlan.fromRequest(
-                        home, new ClusterStartPlan.ClusterUpOptions(null, null, null, null, 7400, null))
+                        home, new ClusterStartPlan.ClusterUpOptions(null, null, null, null, 7400, null, null))
                 .topology();
         assertThat(moved.service()).isEqualTo(first.topology().service());
         assertThat(moved.node("n2")).isEqualTo(first.topology().node("n2").at("127.0.0.1", 7401));
@@ -77,7 +77,7 @@ class ClusterStartPlanTest {
     void hintForMissingSecretsNamesTheFileOfANewCluster(String setting) throws IOException {
         Path file = Files.writeString(home.resolve("new.yaml"), "nodes: 1\n" + setting + ": certs\n");
         ClusterStartPlan plan = ClusterStartPlan.fromRequest(
-                home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null));
+                home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null));
         assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, file))
                 .isInstanceOfSatisfying(
                         UserException.class, error -> assertThat(error.hint()).contains("cluster certs -f " + file));
@@ -101,12 +101,12 @@ class ClusterStartPlanTest {
     void existingClusterRejectsDifferentNodeCount() throws IOException {
         ClusterStartPlan.fromRequest(home, EMPTY_REQUEST).persist(Launch.PLAIN);
         assertThatThrownBy(() -> ClusterStartPlan.fromRequest(
-                        home, new ClusterStartPlan.ClusterUpOptions(null, null, 5, null, null, null)))
+                        home, new ClusterStartPlan.ClusterUpOptions(null, null, 5, null, null, null, null)))
                 .hasMessageContaining(
                         "Cluster 'demo' was created with different nodes (n1, n2, n3; now n1, n2, n3, " + "n4, n5)")
                 .satisfies(ClusterStartPlanTest::assertConfigError);
         assertThat(ClusterStartPlan.fromRequest(
-                                home, new ClusterStartPlan.ClusterUpOptions(null, "other", 5, null, null, null))
+                                home, new ClusterStartPlan.ClusterUpOptions(null, "other", 5, null, null, null, null))
                         .existing())
                 .isFalse();
     }
@@ -121,7 +121,7 @@ class ClusterStartPlanTest {
                 "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}, c: {port: 7203}}\ngroups: {g: [a, b, c]}\n";
         Path file = Files.writeString(home.resolve("my lab.yaml"), three);
         ClusterStartPlan.ClusterUpOptions request =
-                new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null);
+                new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null);
         ClusterStartPlan first = ClusterStartPlan.fromRequest(home, request);
         first.persist(Launch.PLAIN);
         Files.writeString(file, three.replace("}}", "}, d: {port: 7204}}"));
@@ -141,7 +141,8 @@ class ClusterStartPlanTest {
         assertThat(hintForRejectedRequest(request))
                 .startsWith("it keeps running unchanged: kvctl -c lab status")
                 .contains("so first stop the old one, which keeps its data: kvctl cluster down lab");
-        assertThat(hintForRejectedRequest(new ClusterStartPlan.ClusterUpOptions(null, "lab", 4, null, null, null)))
+        assertThat(hintForRejectedRequest(
+                        new ClusterStartPlan.ClusterUpOptions(null, "lab", 4, null, null, null, null)))
                 .contains("kvctl cluster up --name lab2 --nodes 4 --groups 1 --base-port 7204 ");
     }
 
@@ -153,7 +154,7 @@ class ClusterStartPlanTest {
         String two = "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}}\ngroups: {g: [a, b]}\n";
         Path file = Files.writeString(home.resolve("lab.yaml"), two);
         ClusterStartPlan.ClusterUpOptions request =
-                new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null);
+                new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null);
         ClusterStartPlan first = ClusterStartPlan.fromRequest(home, request);
         Topology grown =
                 first.topology().adding(3, "c", "127.0.0.1", 7203).removing(1).adding(4, "a", "127.0.0.1", 7204);
@@ -179,13 +180,13 @@ class ClusterStartPlanTest {
 
     @Test
     void emptyRequestUsesCurrentClusterIfOneExists() throws IOException {
-        ClusterStartPlan.fromRequest(home, new ClusterStartPlan.ClusterUpOptions(null, "lab", 2, 1, 7300, null))
+        ClusterStartPlan.fromRequest(home, new ClusterStartPlan.ClusterUpOptions(null, "lab", 2, 1, 7300, null, null))
                 .persist(Launch.PLAIN);
         ClusterStartPlan again = ClusterStartPlan.fromRequest(home, EMPTY_REQUEST);
         assertThat(again.dir().name()).isEqualTo("lab");
         assertThat(again.existing()).isTrue();
         assertThat(ClusterStartPlan.fromRequest(
-                                home, new ClusterStartPlan.ClusterUpOptions(null, null, 3, null, null, null))
+                                home, new ClusterStartPlan.ClusterUpOptions(null, null, 3, null, null, null, null))
                         .dir()
                         .name())
                 .isEqualTo("demo");
@@ -196,16 +197,16 @@ class ClusterStartPlanTest {
         Path file = Files.writeString(
                 home.resolve("t.yaml"), "cluster: filed\nnodes: {a: {port: 7201}}\ngroups: {g: [a]}\n");
         assertThat(ClusterStartPlan.fromRequest(
-                                home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null))
+                                home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null))
                         .dir()
                         .name())
                 .isEqualTo("filed");
         ClusterStartPlan named = ClusterStartPlan.fromRequest(
-                home, new ClusterStartPlan.ClusterUpOptions(file, "mine", null, null, null, null));
+                home, new ClusterStartPlan.ClusterUpOptions(file, "mine", null, null, null, null, null));
         assertThat(named.dir().name()).isEqualTo("mine");
         assertThat(named.topology().cluster()).isEqualTo("mine");
         assertThatThrownBy(() -> ClusterStartPlan.fromRequest(
-                        home, new ClusterStartPlan.ClusterUpOptions(file, null, 3, null, null, null)))
+                        home, new ClusterStartPlan.ClusterUpOptions(file, null, 3, null, null, null, null)))
                 .satisfies(e -> assertThat(((UserException) e).code()).isEqualTo(ExitCode.USAGE));
     }
 
@@ -214,7 +215,7 @@ class ClusterStartPlanTest {
         Path file = Files.writeString(
                 home.resolve("t.yaml"), "cluster: x\nnodez: {}\nnodes: {a: {prot: 1}}\ngroups: {g: [a]}\n");
         assertThatThrownBy(() -> ClusterStartPlan.fromRequest(
-                        home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null)))
+                        home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null)))
                 .hasMessageContaining("nodez")
                 .hasMessageContaining("prot")
                 .satisfies(ClusterStartPlanTest::assertConfigError);
@@ -224,7 +225,7 @@ class ClusterStartPlanTest {
     void portInUseErrorNamesOwningProcess() throws IOException {
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             ClusterStartPlan plan = ClusterStartPlan.fromRequest(
-                    home, new ClusterStartPlan.ClusterUpOptions(null, null, 1, 1, socket.getLocalPort(), null));
+                    home, new ClusterStartPlan.ClusterUpOptions(null, null, 1, 1, socket.getLocalPort(), null, null));
             assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, null))
                     .hasMessage(
                             "Port %d for n1 is in use by pid %d (java).",
@@ -253,7 +254,7 @@ class ClusterStartPlanTest {
                     home.resolve("t.yaml"),
                     "cluster: x\nnodes: {a: {port: 7201, host: " + host + "}}\ngroups: {g: [a]}\n");
             ClusterStartPlan plan = ClusterStartPlan.fromRequest(
-                    home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null));
+                    home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null));
             assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, null))
                     .hasMessageContaining(host + ":7201")
                     .satisfies(ClusterStartPlanTest::assertConfigError);

@@ -21,14 +21,14 @@ final class NemesisTest extends FakeNodeTestBase {
         NemesisSchedule.ScheduledFault fault =
                 new NemesisSchedule.ScheduledFault(NemesisSchedule.FaultType.KILL, 0, "version", 10, null);
         withNemesis(
-                new NemesisSchedule(List.of(fault)).repeatedEvery(50),
+                new NemesisSchedule(List.of(fault), 0, List.of()).repeatedEvery(50),
                 nemesis -> await().until(() -> nemesis.injectedFaultCount() >= 3));
     }
 
     @Test
     void summaryClaimsAllHealedOnlyAfterHealingHasFinished() {
         node.setFaultResponseDelay(300);
-        withNemesis(new NemesisSchedule(List.of()), nemesis -> {
+        withNemesis(new NemesisSchedule(List.of(), 0, List.of()), nemesis -> {
             nemesis.stop(1);
             assertThat(nemesis.formatSummary()).contains("may still be active");
             nemesis.close();
@@ -40,7 +40,7 @@ final class NemesisTest extends FakeNodeTestBase {
     void summaryWarnsIfHealCommandTimesOut() {
         kv.env.put("KVCTL_TIMEOUT", "1s");
         node.setFaultResponseDelay(4_000);
-        withNemesis(new NemesisSchedule(List.of()), nemesis -> {
+        withNemesis(new NemesisSchedule(List.of(), 0, List.of()), nemesis -> {
             nemesis.close();
             assertThat(nemesis.formatSummary()).contains("may still be active");
         });

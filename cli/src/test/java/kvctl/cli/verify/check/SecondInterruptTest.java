@@ -60,7 +60,7 @@ final class SecondInterruptTest {
             try (Shell shell = new Shell(kv.console(), GlobalSettings.fromEnvironment(kv.env));
                     SystemUnderTest cluster = new SystemUnderTest(
                             shell, new CommandDispatcher(shell), new FaultLog(), LocalNodeProcessControl::new)) {
-                Nemesis nemesis = new Nemesis(new NemesisSchedule(List.of()), cluster, message -> {});
+                Nemesis nemesis = new Nemesis(new NemesisSchedule(List.of(), 0, List.of()), cluster, message -> {});
                 Thread.currentThread().interrupt();
                 assertThatThrownBy(nemesis::close)
                         .isInstanceOf(UserException.class)
