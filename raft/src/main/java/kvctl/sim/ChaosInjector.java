@@ -244,9 +244,9 @@ public final class ChaosInjector {
         }
         List<FaultSchedule.InjectionAttempt> series = schedule.startFaultSeries();
         simulation.scheduleAtRandomIntervals(rng, meanMs, () -> stopped, () -> {
-            faultCount++;
             FaultSchedule.InjectionAttempt injection =
                     new FaultSchedule.InjectionAttempt(simulation.nowUs(), generator.get());
+            faultCount += injection.fault == null ? 0 : 1;
             series.add(injection);
             inject(injection, rng);
         });

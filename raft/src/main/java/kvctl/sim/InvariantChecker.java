@@ -319,6 +319,19 @@ final class InvariantChecker {
         replica.members = status.members();
     }
 
+    /** Checks, after an iteration has been saved, that the replica's log does not end before the log on its disk. */
+    void checkSavedEntriesAreKept(int nodeId, RaftStatus status) {
+        long savedIndex = disks.get(nodeId).currentState(groupId).lastIndex();
+        if (status.lastLogIndex() < savedIndex) {
+            throw newViolation(
+                    RaftProperty.SAVED_ENTRIES_KEPT,
+                    "the log of S%d ends at %d, but its disk has entries up to %d",
+                    nodeId,
+                    status.lastLogIndex(),
+                    savedIndex);
+        }
+    }
+
     /**
      * Checks that the node is the only leader of the term and is not recovering. The term is attributed to the node
      * only once it is durable, because a sole voter elects itself before its vote is on disk, and if it crashes then,

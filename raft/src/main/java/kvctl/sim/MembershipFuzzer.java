@@ -32,13 +32,27 @@ final class MembershipFuzzer {
     private final SimCluster cluster;
     private final RandomGenerator random;
 
+    /** The leader that was last isolated during a membership change, or 0 if there is none. */
+    private int lastIsolatedLeader;
+
+    private long isolationTerm;
+
     MembershipFuzzer(SimCluster cluster) {
         this.cluster = cluster;
         this.random = cluster.simulation().newRandom("members");
     }
 
+    /**
+     * Starts the changes and faults. Random changes tend to leave too few voters to replace an isolated leader. A
+     * quarter of the seeds therefore keep the group large instead, and return the leadership to a leader that was
+     * isolated during a change, before another change replaces the one that it has lost (HAZARDS M8).
+     */
     void start(ChaosInjector injector) {
-        injector.injectPeriodically(random, CHANGE_INTERVAL_MS, this::createMembershipChangeAction);
+        boolean returnsLeadership = cluster.simulation().newRandom("returns").nextInt(4) == 0;
+        injector.injectPeriodically(
+                random,
+                CHANGE_INTERVAL_MS,
+                returnsLeadership ? this::createTransferOrChangeAction : this::createMembershipChangeAction);
         injector.injectPeriodically(random, LEADER_LOSS_INTERVAL_MS, this::createInterruptedChangeFault);
         injector.injectPeriodically(random, WIPE_INTERVAL_MS, this::createDiskWipeFault);
     }
@@ -107,6 +121,8 @@ final class MembershipFuzzer {
         if (random.nextBoolean()) {
             Fault.FaultAction cut = on -> {
                 cluster.isolate(leader);
+                lastIsolatedLeader = leader;
+                isolationTerm = cluster.node(leader).status(GROUP).currentTerm();
                 return () -> on.network().healAll();
             };
             Fault.TimedAction isolateStep =
@@ -122,6 +138,25 @@ final class MembershipFuzzer {
         };
         Fault.TimedAction killStep = new Fault.TimedAction(kill, rng -> 0);
         return new Fault(Fault.Kind.KILL, "kill S" + leader + " during a membership change", List.of(change, killStep));
+    }
+
+    /** Creates an action that reinstates the last isolated leader or, once that node leads again, adds voters. */
+    private Fault createTransferOrChangeAction() {
+        int leader = cluster.leader();
+        int to = lastIsolatedLeader;
+        if (to == leader && leader != 0 && cluster.node(to).status(GROUP).currentTerm() > isolationTerm) {
+            lastIsolatedLeader = 0;
+        }
+        if (leader == 0 || lastIsolatedLeader == 0) {
+            return Fault.createWithoutRepair(Fault.Kind.ASKED, "members: make all nodes voters", on -> {
+                requestStepTowardAllVoters();
+                return Fault.NO_REPAIR;
+            });
+        }
+        return Fault.createWithoutRepair(Fault.Kind.ASKED, "transfer leadership from S" + leader + " to S" + to, on -> {
+            cluster.transferLeadership(leader, to);
+            return Fault.NO_REPAIR;
+        });
     }
 
     private void crashAndRestart(int nodeId) {
@@ -198,17 +233,21 @@ final class MembershipFuzzer {
 
     /** Makes every node a voter with its current replica id, and fails if that takes longer than {@code limitMs}. */
     void makeAllNodesVoters(long limitMs) {
-        cluster.simulation().scheduleAtRandomIntervals(random, REPAIR_INTERVAL_MS, this::areAllNodesVoters, () -> {
-            for (SimNode node : cluster.nodes()) {
-                requestChangeIfLeader(node, members -> nextMembershipTowardAllVoters(members, node));
-            }
-        });
+        cluster.simulation()
+                .scheduleAtRandomIntervals(
+                        random, REPAIR_INTERVAL_MS, this::areAllNodesVoters, this::requestStepTowardAllVoters);
         InvariantChecker.require(
                 cluster.runUntil(this::areAllNodesVoters, limitMs),
                 RaftProperty.CONVERGENCE,
                 "not all nodes became voters within %d ms: %s",
                 limitMs,
                 cluster);
+    }
+
+    private void requestStepTowardAllVoters() {
+        for (SimNode node : cluster.nodes()) {
+            requestChangeIfLeader(node, members -> nextMembershipTowardAllVoters(members, node));
+        }
     }
 
     private boolean areAllNodesVoters() {

@@ -18,6 +18,7 @@ public enum RaftProperty {
     MEMBERS_IN_STEPS(
             "membership changes are committed one at a time, and voter changes go through a joint" + " configuration"),
     MEMBERS_OF_LOG("a leader uses the newest membership in its log, whether or not it is committed"),
+    SAVED_ENTRIES_KEPT("a replica does not forget entries that are still on its disk"),
     DURABLE_BEFORE_SENT(
             "the term, vote and entries that a message confirms are on disk before it is sent (HAZARDS 1.2)"),
     ANSWER_IS_TRUE("a successful proposal is committed at the reported index, and one that definitely failed never is"),

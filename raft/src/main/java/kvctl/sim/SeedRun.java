@@ -120,6 +120,8 @@ public final class SeedRun {
         injector.start();
         if (membershipFuzzer != null) {
             membershipFuzzer.start(injector);
+        } else {
+            new LeaderFaultGenerator(cluster).start(injector);
         }
         scheduleClientRequests(
                 swarm.proposeMs(),

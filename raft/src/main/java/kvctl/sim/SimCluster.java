@@ -226,6 +226,12 @@ public final class SimCluster {
         }
 
         @Override
+        public void afterIteration(SimNode node) {
+            checkers.forEach(
+                    (groupId, checker) -> checker.checkSavedEntriesAreKept(node.nodeId(), node.status(groupId)));
+        }
+
+        @Override
         public void onDiskFailed(SimNode node) {
             diskFailureHandler.accept(node);
         }
@@ -356,6 +362,11 @@ public final class SimCluster {
 
     public void isolate(int nodeId) {
         network.isolate(nodeId);
+    }
+
+    /** Sends a message of the first group on behalf of a node. */
+    void sendMessage(int from, int to, Message message) {
+        network.send(from, to, new RaftPacket(GROUP, message));
     }
 
     // --- client operations ---

@@ -23,6 +23,9 @@ public final class SimNode extends SimProcess {
     interface EventLoopListener {
         void afterEventLoopStep(SimNode node);
 
+        /** Called when an iteration is complete, so that all of its changes have been saved. */
+        void afterIteration(SimNode node);
+
         void onDiskFailed(SimNode node);
     }
 
@@ -137,6 +140,7 @@ public final class SimNode extends SimProcess {
             return;
         }
         listener.afterEventLoopStep(this);
+        listener.afterIteration(this);
         sleepUntil(multiRaft.nextDeadlineMs());
     }
 

@@ -148,6 +148,11 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
                 rng -> DEAD_CONNECTION_TIMEOUT_US + rng.nextLong(DEAD_CONNECTION_TIMEOUT_US / 4));
     }
 
+    /** Starts injecting the faults of {@link DataLeaderFaultGenerator}. Must be called after {@link #start}. */
+    void startLeaderFaults(SimWorkload load) {
+        new DataLeaderFaultGenerator(cluster).start(chaos, load);
+    }
+
     /** Starts injecting forward clock jumps, in half of all seeds. Must be called after {@link #start}. */
     void startClockJumps() {
         RandomGenerator clocks = simulation.newRandom("jumps");
@@ -335,7 +340,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
                 });
     }
 
-    private static SimKvCluster clusterOf(ChaosInjector.Target target) {
+    static SimKvCluster clusterOf(ChaosInjector.Target target) {
         return ((ClusterFaultInjector) target).cluster;
     }
 
@@ -393,7 +398,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
      * Returns whether the node's disk may be rolled back without losing committed data. Data survives only while a
      * majority still has it, so only one node at a time may be recovering, and never the only member of a group.
      */
-    private boolean canRollBackDisk(int nodeId) {
+    boolean canRollBackDisk(int nodeId) {
         boolean soleMember = cluster.shardMap().groups().stream()
                 .anyMatch(group -> group.nodeIds().equals(List.of(nodeId)));
         // A group of one that is growing has no other voter yet.

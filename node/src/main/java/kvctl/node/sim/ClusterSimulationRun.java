@@ -234,6 +234,9 @@ public final class ClusterSimulationRun {
         if (txnWorkload == null) {
             load.start();
             bursts.start();
+            if (placement == null) {
+                chaos.startLeaderFaults(load);
+            }
         } else {
             chaos.startClockJumps();
             txnWorkload.start(

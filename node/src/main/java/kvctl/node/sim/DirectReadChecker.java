@@ -82,7 +82,7 @@ final class DirectReadChecker {
                         level, true, STALENESS_BOUNDS_MS[random.nextInt(STALENESS_BOUNDS_MS.length)], minVersion);
             }
         };
-        SimServer server = cluster.server(pickNode(shardId, !freshness.here()));
+        SimServer server = cluster.server(pickNode(key, !freshness.here()));
         long startNs = nowNs();
         boolean[] finished = {false};
         Runnable finishOnce = () -> {
@@ -127,11 +127,15 @@ final class DirectReadChecker {
 
     /**
      * Picks the node to read from, usually one that has the shard. If {@code needsLeader} is set, it prefers a node
-     * that considers itself the leader, which includes deposed and paused leaders.
+     * that considers itself the leader, which includes deposed and paused leaders. A lagging node that has missed
+     * the shard's migration comes first, because a client with the same outdated shard map would read there.
      */
-    private int pickNode(int shardId, boolean needsLeader) {
+    private int pickNode(String key, boolean needsLeader) {
+        if (hasLaggingNodeMissedMigration(key)) {
+            return cluster.laggingNode().nodeId();
+        }
         ShardMap map = cluster.shardMap();
-        ShardMap.Group group = map.group(map.shardGroups()[shardId]);
+        ShardMap.Group group = map.group(map.shardGroups()[shardOf(key)]);
         if (group == null || random.nextInt(8) == 0) {
             return 1 + random.nextInt(cluster.nodeIds().size());
         }
@@ -140,6 +144,17 @@ final class DirectReadChecker {
                 .toList();
         List<Integer> candidates = eligible.isEmpty() ? group.nodeIds() : eligible;
         return candidates.get(random.nextInt(candidates.size()));
+    }
+
+    /** Returns whether the lagging node wrongly regards its group as the owner of the key's shard. */
+    boolean hasLaggingNodeMissedMigration(String key) {
+        SimKvCluster.LaggingNode lagging = cluster.laggingNode();
+        if (lagging == null || !cluster.server(lagging.nodeId()).isUp()) {
+            return false;
+        }
+        int shardId = shardOf(key);
+        int owner = cluster.server(lagging.nodeId()).core().shardMap().shardGroups()[shardId];
+        return owner == lagging.groupId() && owner != cluster.shardMap().shardGroups()[shardId];
     }
 
     private static boolean considersItselfLeader(SimServer server, int groupId) {

@@ -14,6 +14,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import kvctl.client.KvClient;
+import kvctl.node.control.ControlMessage;
 import kvctl.node.core.NodeCore;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
@@ -80,6 +81,7 @@ public final class SimKvCluster {
     private final Client admin;
     private Consumer<? super SimServer> diskFailureHandler;
     private long clientTimeoutMs = CLIENT_TIMEOUT_MS;
+    private @Nullable LaggingNode laggingNode;
 
     /**
      * Creates a cluster with the default migration limits. The nodes are not started.
@@ -135,9 +137,18 @@ public final class SimKvCluster {
 
     private void deliverPacket(int from, int to, PeerPacket envelope) {
         SimServer server = servers.get(to);
-        if (server.isUp() && server.handshakeWith(servers.get(from))) {
+        if (server.isUp() && server.handshakeWith(servers.get(from)) && !isLostByLaggingNode(from, to, envelope)) {
             server.receive(from, envelope);
         }
+    }
+
+    private boolean isLostByLaggingNode(int from, int to, PeerPacket envelope) {
+        if (laggingNode == null || (from != laggingNode.nodeId() && to != laggingNode.nodeId())) {
+            return false;
+        }
+        return envelope.payload() instanceof ControlMessage message
+                ? message instanceof ControlMessage.ShardMapUpdate
+                : envelope.groupId() != laggingNode.groupId();
     }
 
     private final class ServerListener implements SimServer.LifecycleListener {
@@ -335,8 +346,21 @@ public final class SimKvCluster {
 
     // --- network control ---
 
+    /** A node that exchanges Raft messages for only one of its groups, and no shard maps. */
+    record LaggingNode(int nodeId, int groupId) {}
+
+    void setLaggingNode(@Nullable LaggingNode node) {
+        laggingNode = node;
+    }
+
+    @Nullable
+    LaggingNode laggingNode() {
+        return laggingNode;
+    }
+
     /** Removes all partitions and link faults, both between nodes and between clients and nodes. */
     void healLinks() {
+        laggingNode = null;
         network.setFaults(LinkFaults.NONE);
         network.setPropagationDelayUs(0);
         network.healAll();

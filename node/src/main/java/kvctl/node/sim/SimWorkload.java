@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
 public final class SimWorkload {
     private static final long MAX_SEARCH_STEPS = 3_000_000;
     private static final int MAX_UNKNOWN_WRITES_PER_KEY = 4;
+    private static final int PROBE_INTERVAL_MS = 20;
 
     /**
      * The parameters of the workload.
@@ -135,6 +136,25 @@ public final class SimWorkload {
             scans.start();
         }
         return this;
+    }
+
+    /**
+     * Starts writing new keys to the shards whose migration a lagging node has missed, and reading each of them at that
+     * node. The clients rarely do so in time, because many of their requests wait for the lagging node.
+     */
+    void startReadsAtFormerOwners() {
+        int startRound = round;
+        RandomGenerator probes = cluster.simulation().newRandom("former owners");
+        cluster.simulation().scheduleAtRandomIntervals(probes, PROBE_INTERVAL_MS, () -> startRound != round, () -> {
+            String key = "m" + probes.nextInt(Integer.MAX_VALUE);
+            if (directReads.hasLaggingNodeMissedMigration(key)) {
+                SimKvCluster.Client client = clients.get(probes.nextInt(clients.size()));
+                Runnable read = () -> directReads.sendRandomRead(client.clientId(), ++lastProcessId, key, () -> {});
+                // A read that starts at the instant at which the write ends would count as concurrent with it.
+                countOutcomeWhenComplete(sendAndRecord(FaultCoverage.Operation.PUT, client, ++lastProcessId, key))
+                        .thenRun(() -> cluster.simulation().schedule(1, read));
+            }
+        });
     }
 
     /** Stops sending new requests. Requests in flight still complete. */

@@ -14,6 +14,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
+import kvctl.Rounds;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
@@ -25,6 +26,9 @@ import org.junit.jupiter.api.TestInstance;
  * Mutation tests for the simulators. Each bug in {@code mutants.txt} is injected into the production code and must make
  * a seed fail within its seed budget, and that seed must pass without the bug. {@code -Dkvctl.mutant=TEXT} selects only
  * the mutants whose id or name contains the text, and {@code -Dkvctl.seeds=N} sets the budget of all mutants to N.
+ *
+ * <p>Long rounds save time by starting at each mutant's first seed. Full rounds start at seed 1, and so measure how many
+ * seeds the simulators need.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class MutantsTest {
@@ -42,7 +46,7 @@ class MutantsTest {
 
     private int injected;
     private int detected;
-    private long worstSeed;
+    private long worstSeedCount;
     private Mutant worst;
 
     @AfterAll
@@ -51,7 +55,9 @@ class MutantsTest {
         if (injected > 0) {
             System.out.printf(
                     "found mutants: %d / %d%s%n",
-                    detected, injected, worst == null ? "" : ", worst after %d seeds (%s)".formatted(worstSeed, worst));
+                    detected,
+                    injected,
+                    worst == null ? "" : ", worst after %d seeds (%s)".formatted(worstSeedCount, worst));
         }
     }
 
@@ -69,20 +75,25 @@ class MutantsTest {
         int budget = Integer.getInteger("kvctl.seeds", mutant.seedBudget());
         MutantClassLoader loader = new MutantClassLoader(compiler.compile(mutant.file(), mutant.mutatedSource(ROOT)));
         long startNs = System.nanoTime();
-        long seed = mutant.firstSeed() - 1;
+        long firstSeed = Rounds.FULL ? 1 : mutant.firstSeed();
+        long lastSeed = mutant.firstSeed() - 1 + budget;
+        long seed = firstSeed - 1;
         Throwable failure = null;
-        while (failure == null && seed < mutant.firstSeed() - 1 + budget) {
+        while (failure == null && seed < lastSeed) {
             failure = runSeedWithTimeout(mutant, loader, ++seed);
         }
         long ms = (System.nanoTime() - startNs) / 1_000_000;
         assertThat(failure)
-                .as("%s: the %s simulator must find it within %d seeds", mutant, mutant.simulator(), budget)
+                .as(
+                        "%s: the %s simulator must find it in seeds %d to %d",
+                        mutant, mutant.simulator(), firstSeed, lastSeed)
                 .isNotNull();
+        long seedCount = seed - firstSeed + 1;
         System.out.printf(
-                "mutant %s: seed %d of %d, %d ms, %s%n",
+                "mutant %s: found after %d seeds, at seed %d, %d ms, %s%n",
                 mutant,
+                seedCount,
                 seed,
-                budget,
                 ms,
                 failure.getMessage().lines().findFirst().orElse(""));
         if (verifiedSeeds.add(mutant.simulator() + " " + seed)) {
@@ -91,8 +102,8 @@ class MutantsTest {
                     .isNull();
         }
         detected++;
-        if (seed - mutant.firstSeed() >= worstSeed) {
-            worstSeed = seed - mutant.firstSeed() + 1;
+        if (seedCount > worstSeedCount) {
+            worstSeedCount = seedCount;
             worst = mutant;
         }
     }
