@@ -262,6 +262,20 @@ final class Call implements Runnable {
         }
     }
 
+    Result toResult(Response response, NodeLink node) {
+        // Check the common response types first, because each class that is loaded slows a short-lived CLI command.
+        boolean isCommonResponse = isWrite || response instanceof Response.Value;
+        Response.Relaxed relaxed = !isCommonResponse && response instanceof Response.Relaxed weaker ? weaker : null;
+        return new Result(
+                relaxed == null ? response : relaxed.answer(),
+                relaxed,
+                shardId,
+                node.nodeId,
+                node.name,
+                attempts,
+                tag);
+    }
+
     /** Returns whether any replica, not only the leader, may serve this read. */
     boolean allowsAnyReplica() {
         return reads != null && reads.allowsFollowerReads();

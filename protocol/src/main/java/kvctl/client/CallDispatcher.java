@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Drives each call to completion: it routes the request, sends it and completes the call. The dispatcher runs on the
  * transport's event loop and has no threads, clock or random source of its own, so the simulator can run it unmodified.
- * It delegates to {@link FlowController}, {@link SessionManager} and {@link RetryHandler}.
+ * It delegates to {@link FlowController}, {@link SessionManager} and {@link RetryPolicy}.
  *
  * <p>A call is in one {@link Call.State} at a time, but it may have several attempts pending at different nodes, all
  * with the same request id. The first successful response wins, and {@link OutcomeTracker} decides whether a failed
@@ -26,7 +26,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     private final FlowController flow;
     private final SessionManager sessions;
     private final MetadataRefresher metadata;
-    private final RetryHandler retries;
+    private final RetryPolicy retries;
 
     /** Null until the first watch, which keeps a short-lived CLI command from loading its classes. */
     private @Nullable WatchMultiplexer watches;
@@ -49,7 +49,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         this.flow = new FlowController(this, transport, config, connections);
         this.sessions = new SessionManager(this, transport);
         this.metadata = new MetadataRefresher(this, config, connections);
-        this.retries = new RetryHandler(this, transport, config, connections, sessions, metadata);
+        this.retries = new RetryPolicy(this, transport, config, connections, sessions, metadata);
         this.nextRoundRobinIndex = transport.random().nextInt(1 << 16);
     }
 
@@ -225,7 +225,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
             return;
         }
         NodeLink node = attempt.node;
-        Result result = Result.fromResponse(response, call, node);
+        Result result = call.toResult(response, node);
         if (result.isStale() && call.watermark.isWatermarkNewerThanRead(result)) {
             retries.onRejected(
                     attempt,
@@ -238,7 +238,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         connections.advanceSessionWatermark(call.request, result);
         int groupId = result.groupId() == Result.NO_GROUP ? attempt.groupId : result.groupId();
         if (response instanceof Response.MapReply reply) {
-            result = Result.fromResponse(connections.updateShardMap(reply), call, node);
+            result = call.toResult(connections.updateShardMap(reply), node);
         } else if (groupId != Call.NO_GROUP && !result.isStale() && !call.allowsAnyReplica()) {
             connections.updateCachedLeader(groupId, node.nodeId);
         }

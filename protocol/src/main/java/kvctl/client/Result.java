@@ -32,20 +32,6 @@ public record Result(
     /** The value of {@link #groupId} for a response that does not come from a particular Raft group. */
     public static final int NO_GROUP = -1;
 
-    static Result fromResponse(Response response, Call call, NodeLink node) {
-        // Check the common response types first, because each class that is loaded slows a short-lived CLI command.
-        boolean isCommonResponse = call.isWrite || response instanceof Response.Value;
-        Response.Relaxed relaxed = !isCommonResponse && response instanceof Response.Relaxed weaker ? weaker : null;
-        return new Result(
-                relaxed == null ? response : relaxed.answer(),
-                relaxed,
-                call.shardId,
-                node.nodeId,
-                node.name,
-                call.attempts,
-                call.tag);
-    }
-
     /** Returns the value that was read, or null if the key does not exist. */
     public byte @Nullable [] value() {
         return response instanceof Response.Value value ? value.value() : null;

@@ -10,7 +10,7 @@ import kvctl.protocol.ShardMap;
  * Decides whether, when and where a call is tried again after a rejection, a lost connection, a silent node or a change
  * of the shard map. It is confined to the transport's event loop.
  */
-final class RetryHandler {
+final class RetryPolicy {
     /**
      * The minimum interval between resending a group's waiting calls because of a new leader hint. Without it, two
      * nodes with conflicting hints would cause a retry storm.
@@ -26,7 +26,7 @@ final class RetryHandler {
     private final MetadataRefresher metadata;
     private final Map<Integer, Long> lastLeaderRetryMs = new TreeMap<>();
 
-    RetryHandler(
+    RetryPolicy(
             CallDispatcher dispatcher,
             Transport transport,
             ClientConfig config,
