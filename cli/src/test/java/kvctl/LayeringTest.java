@@ -5,17 +5,21 @@ import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.target;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.type;
+import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
+import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
 import static com.tngtech.archunit.lang.conditions.ArchPredicates.are;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noMethods;
 import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.AccessTarget;
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.core.importer.Location;
@@ -23,9 +27,11 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import kvctl.protocol.Txn;
 
 /**
@@ -452,6 +458,68 @@ final class LayeringTest {
             .whereLayer("facade")
             .mayNotBeAccessedByAnyLayer()
             .because("the log, the memtables and the engine must each be understandable without the others");
+
+    /** The top-level classes of the client's layers, lowest first. They share a package to remain package-private. */
+    private static final List<String> CLIENT_LAYERS = List.of(
+            // Values
+            "ClientConfig Credentials KvException Reads RequestId Result Seen SharedDeadline Timeouts TlsEngineFactory",
+            // Transport
+            "ClientFuture FutureCopies HostNameCheck HostNameLink LocalProcess SocketLink SocketTransport"
+                    + " SslContextEngineFactory TaskScheduler TlsChannel Transport",
+            // Links
+            "ConnectionManager ConnectionProbe NodeLink",
+            // Call state
+            "Call ClientErrors ClientEventListener DeduplicationSession LoggingEventListener NodeQueue OutcomeTracker",
+            // Policies
+            "CallRouter FlowController MetadataRefresher RetryPolicy SessionManager",
+            // Dispatch
+            "CallDispatcher CallSubmitter",
+            // Watches
+            "GroupWatchStream ShardFeed WatchCursor WatchMultiplexer WatchPoller WatchSubscription",
+            // API
+            "AdminClient CursorReadFuture KeyValueOperations KvClient KvLock LegacyAdminMethods LockAcquisition"
+                    + " Machines Programs Replicas Scan ScanMerger Watch Ways package-info");
+
+    @ArchTest
+    static void clientIsLayered(JavaClasses all) {
+        JavaClasses client = all.that(resideInAPackage("kvctl.client"));
+        assertThat(client).as("classes in no layer").noneMatch(each -> clientLayerOf(each) < 0);
+        assertThat(client.stream()
+                        .flatMap(each -> each.getDirectDependenciesFromSelf().stream())
+                        .filter(use -> clientLayerOf(use.getTargetClass()) > clientLayerOf(use.getOriginClass())))
+                .as("dependencies on a higher layer")
+                .isEmpty();
+    }
+
+    /** Returns the index of a class's layer in {@link #CLIENT_LAYERS}, or -1 if it has none. */
+    private static int clientLayerOf(JavaClass type) {
+        String name = type.getBaseComponentType().getName().replaceAll("^kvctl\\.client\\.|\\$.*", "");
+        return IntStream.range(0, CLIENT_LAYERS.size())
+                .filter(layer -> List.of(CLIENT_LAYERS.get(layer).split(" ")).contains(name))
+                .findFirst()
+                .orElse(-1);
+    }
+
+    @ArchTest
+    static final ArchRule onlyDispatcherChangesCalls = noClasses()
+            .that()
+            .haveNameNotMatching("kvctl\\.client\\.(Call|CallDispatcher|NodeQueue|OutcomeTracker)")
+            .should()
+            .setFieldWhere(target(owner(nameMatching("kvctl\\.client\\.(Call|NodeQueue)"))))
+            .orShould()
+            .callMethodWhere(target(owner(nameMatching("kvctl\\.client\\.(Call|NodeQueue|OutcomeTracker)")))
+                    .and(target(nameMatching("(transitionTo|build|add|remove|on|resolve).*"))))
+            .because("a call has one owner, and the policies return decisions");
+
+    @ArchTest
+    static final ArchRule onlySchedulerSetsClientTimer = noClasses()
+            .that()
+            .resideInAPackage("kvctl.client")
+            .and()
+            .doNotHaveSimpleName("TaskScheduler")
+            .should()
+            .callMethodWhere(target(nameMatching("wakeAt")))
+            .because("a transport has one timer, so a second user would cancel the first one's");
 
     @ArchTest
     static final ArchRule clientDoesNotDependOnSlowLoadingLibraries = noClasses()

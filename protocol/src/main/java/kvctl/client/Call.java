@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Change;
@@ -14,8 +15,8 @@ import kvctl.protocol.Txn;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of one client request across all of its retries. Apart from the future, it is modified only on behalf of
- * the {@link CallDispatcher}, on the transport's event loop.
+ * The state of one client request across all of its retries. Only the {@link CallDispatcher} modifies it, on the
+ * transport's event loop.
  */
 final class Call implements Runnable {
     /** The group id of a call that is not tied to a Raft group, so any node may respond. */
@@ -24,7 +25,7 @@ final class Call implements Runnable {
     /** The group id of a call whose shard has no owner. The call waits until a group owns the shard. */
     static final int NO_OWNER = -2;
 
-    /** Larger writes are subject to the flow control of {@link NodeLink#hasCapacityForLargeWrite}. */
+    /** Larger writes are subject to the flow control of {@link FlowController#hasCapacityForLargeWrite}. */
     private static final int MAX_SMALL_BYTES = 16 << 10;
 
     /** The lifecycle state of a call. */
@@ -45,7 +46,17 @@ final class Call implements Runnable {
         /** The call is waiting for its retry delay to pass. */
         BACKOFF,
         /** The call has finished and its future is complete. */
-        DONE
+        DONE;
+
+        /** The transition table. A call that has been sent, or waits for capacity, already has its request id. */
+        boolean canBecome(State next) {
+            return switch (next) {
+                case QUEUED -> false;
+                case AWAITING_MAP -> this == QUEUED;
+                case AWAITING_WINDOW -> this != AWAITING_CAPACITY && this != SENT && this != DONE;
+                case AWAITING_CONNECTION, AWAITING_CAPACITY, SENT, BACKOFF, DONE -> this != DONE;
+            };
+        }
     }
 
     /**
@@ -55,6 +66,7 @@ final class Call implements Runnable {
     static final class Attempt {
         final Call call;
         final NodeLink node;
+        final NodeQueue queue;
         final long correlationId;
 
         /** The Raft group that this attempt was sent to. The call may since have been rerouted to another group. */
@@ -62,10 +74,11 @@ final class Call implements Runnable {
 
         final long sentMs;
 
-        Attempt(Call call, NodeLink node, long correlationId, long sentMs) {
+        Attempt(Call call, NodeQueue queue, long correlationId, long sentMs) {
             this.sentMs = sentMs;
             this.call = call;
-            this.node = node;
+            this.node = queue.node;
+            this.queue = queue;
             this.correlationId = correlationId;
             this.groupId = call.groupId;
         }
@@ -109,10 +122,10 @@ final class Call implements Runnable {
 
     final SharedDeadline sharedDeadline;
 
-    private final CallDispatcher dispatcher;
+    private final Consumer<Call> onSubmit;
 
     /** Keeps the client reachable, so that its cleaner cannot close it while this call is pending. */
-    final @Nullable CallSubmitter submitter;
+    final @Nullable Object submitter;
 
     State state = State.QUEUED;
     long startedMs;
@@ -151,7 +164,7 @@ final class Call implements Runnable {
     boolean targetsExternalProgram;
 
     /** Whether the client issued this call itself, for example to refresh the shard map. Such calls are invisible to the user. */
-    boolean internal;
+    final boolean internal;
 
     /** Whether this call keeps or releases a lock, and therefore never waits behind the application's calls. */
     final boolean isUrgent;
@@ -172,8 +185,9 @@ final class Call implements Runnable {
     /** Whether the write is no longer retried, and fails as soon as its pending attempts have been rejected. */
     boolean hasGivenUp;
 
+    /** The queue in which the call waits for a connection or for capacity, and otherwise null. */
     @Nullable
-    NodeLink awaitedLink;
+    NodeQueue awaitedQueue;
 
     final List<Attempt> pendingAttempts = new ArrayList<>(1);
 
@@ -189,9 +203,10 @@ final class Call implements Runnable {
 
     Response.@Nullable Code lastRejectionCode;
 
-    Call(CallDispatcher dispatcher, Builder builder) {
-        this.dispatcher = dispatcher;
-        this.future = dispatcher.createFuture();
+    Call(Builder builder, CompletableFuture<Result> future, Consumer<Call> onSubmit) {
+        this.onSubmit = onSubmit;
+        this.future = future;
+        this.internal = builder.internal;
         this.submitter = builder.submitter;
         this.operationName = builder.operationName;
         this.key = builder.key;
@@ -235,7 +250,7 @@ final class Call implements Runnable {
     /** Submits this call to the dispatcher. Runs on the transport's event loop. */
     @Override
     public void run() {
-        dispatcher.submit(this);
+        onSubmit.accept(this);
     }
 
     /**
@@ -254,12 +269,16 @@ final class Call implements Runnable {
         }
     }
 
-    /** Removes this call from the queue of the connection that it is waiting for, if any. */
-    void stopAwaitingConnection() {
-        if (awaitedLink != null) {
-            (state == State.AWAITING_CAPACITY ? awaitedLink.waitingLargeWrites : awaitedLink.unsentCalls).remove(this);
-            awaitedLink = null;
+    /** Changes the state, and removes this call from the queue of the connection that it was waiting for, if any. */
+    void transitionTo(State next) {
+        if (!state.canBecome(next)) {
+            throw new IllegalStateException("a call cannot go from " + state + " to " + next);
         }
+        if (awaitedQueue != null) {
+            awaitedQueue.callsIn(state).remove(this);
+            awaitedQueue = null;
+        }
+        state = next;
     }
 
     Result toResult(Response response, NodeLink node) {
@@ -267,13 +286,7 @@ final class Call implements Runnable {
         boolean isCommonResponse = isWrite || response instanceof Response.Value;
         Response.Relaxed relaxed = !isCommonResponse && response instanceof Response.Relaxed weaker ? weaker : null;
         return new Result(
-                relaxed == null ? response : relaxed.answer(),
-                relaxed,
-                shardId,
-                node.nodeId,
-                node.name,
-                attempts,
-                tag);
+                relaxed == null ? response : relaxed.answer(), relaxed, shardId, node.nodeId, node.name, attempts, tag);
     }
 
     /** Returns whether any replica, not only the leader, may serve this read. */
@@ -310,6 +323,7 @@ final class Call implements Runnable {
         boolean isWrite;
         boolean isConfigChange;
         boolean isUrgent;
+        boolean internal;
         Reads reads;
         boolean rotatesNodes;
         Ack ack;
@@ -324,7 +338,7 @@ final class Call implements Runnable {
         SharedDeadline sharedDeadline = SharedDeadline.NONE;
 
         @Nullable
-        CallSubmitter submitter;
+        Object submitter;
 
         Builder(String operationName, Function<Request.Tag, Request> requestFactory) {
             this.operationName = operationName;

@@ -1,55 +1,84 @@
 package kvctl.client;
 
+import static kvctl.client.ClientErrors.require;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
+import java.util.Map;
 import java.util.function.BiConsumer;
-import java.util.function.BiFunction;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
+import kvctl.client.Call.State;
+import kvctl.client.RetryPolicy.Action;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Drives each call to completion: it routes the request, sends it and completes the call. The dispatcher runs on the
- * transport's event loop and has no threads, clock or random source of its own, so the simulator can run it unmodified.
- * It delegates to {@link FlowController}, {@link SessionManager} and {@link RetryPolicy}.
+ * The owner of every {@link Call}: only this class changes one. It asks {@link FlowController}, {@link CallRouter},
+ * {@link SessionManager} and {@link RetryPolicy} for decisions and carries them out. It runs on the transport's event
+ * loop and has no threads, clock or random source of its own, so the simulator can run it unmodified.
  *
  * <p>A call is in one {@link Call.State} at a time, but it may have several attempts pending at different nodes, all
  * with the same request id. The first successful response wins, and {@link OutcomeTracker} decides whether a failed
  * write may have been applied. Every call has a time at which it is next checked, and a single timer serves all calls.
  */
-final class CallDispatcher implements ConnectionManager.ConnectionListener {
-    private final Transport transport;
-    private final ClientConfig config;
+final class CallDispatcher implements ConnectionManager.ConnectionListener, MetadataRefresher.Requester {
+    /** State that a higher layer keeps on the event loop for all views of a client. */
+    interface Extension {
+        /** Fails the work of the views that have been closed, or all work if the client has been closed. */
+        void onClosed(KvException failure);
+
+        void checkInvariants();
+    }
+
+    final Transport transport;
+    final ClientConfig config;
+    final TaskScheduler scheduler;
+
+    /** The client's watches. Null until the first one, which keeps a short-lived CLI command from loading their classes. */
+    @Nullable
+    Extension extension;
+
+    private final ClientEventListener events;
+    private final Runnable onCallFinished;
+    private final Consumer<Call> onSubmit = this::submit;
     private final ConnectionManager connections;
     private final CallRouter router;
-    private final Runnable onCallFinished;
     private final FlowController flow;
     private final SessionManager sessions;
     private final MetadataRefresher metadata;
     private final RetryPolicy retries;
+    private final ArrayDeque<Call> queued = new ArrayDeque<>();
 
-    /** Null until the first watch, which keeps a short-lived CLI command from loading its classes. */
-    private @Nullable WatchMultiplexer watches;
+    /** The calls that have been admitted and have not finished. */
+    private final List<Call> active = new ArrayList<>();
 
-    private long nextTimerMs = Long.MAX_VALUE;
+    /** The queues of the links that are connecting or open. It is never iterated, because its order is arbitrary. */
+    private final Map<NodeLink, NodeQueue> nodeQueues = new HashMap<>();
+
     private int nextRoundRobinIndex;
+    private boolean isAdmitting;
+    private boolean isSendingLargeWrites;
     private boolean closed;
 
-    /**
-     * Creates a dispatcher on the given transport.
-     *
-     * @param onCallFinished runs whenever one of the user's calls finishes
-     */
-    CallDispatcher(Transport transport, ClientConfig config, Runnable onCallFinished) {
+    /** Creates a dispatcher that runs {@code onCallFinished} whenever one of the user's calls finishes. */
+    CallDispatcher(Transport transport, ClientConfig config, ClientEventListener events, Runnable onCallFinished) {
         this.transport = transport;
         this.config = config;
+        this.events = events;
         this.onCallFinished = onCallFinished;
-        this.connections = new ConnectionManager(transport, config, this);
+        this.scheduler = new TaskScheduler(transport);
+        this.connections = new ConnectionManager(transport, config, scheduler, this, events);
         this.router = new CallRouter(connections);
-        this.flow = new FlowController(this, transport, config, connections);
-        this.sessions = new SessionManager(this, transport);
+        this.flow = new FlowController(config.maxInFlight());
+        this.sessions = new SessionManager(transport);
         this.metadata = new MetadataRefresher(this, config, connections);
-        this.retries = new RetryPolicy(this, transport, config, connections, sessions, metadata);
+        this.retries = new RetryPolicy(config, connections, router);
         this.nextRoundRobinIndex = transport.random().nextInt(1 << 16);
     }
 
@@ -58,211 +87,275 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         return connections.shardMap();
     }
 
-    /** Creates the future of a call. May be called from any thread. */
-    CompletableFuture<Result> createFuture() {
-        return new ClientFuture<>(transport);
-    }
-
     void refreshShardMap() {
         metadata.refreshShardMap(transport.nowMs());
     }
 
-    WatchMultiplexer watches() {
-        if (watches == null) {
-            watches = new WatchMultiplexer(this, transport, config);
-        }
-        return watches;
-    }
-
-    /** Fails the watches whose view has been closed, or all of them if the client has been closed. */
-    void failWatchesOfClosedViews() {
-        if (watches != null) {
-            watches.failWatchesOfClosedViews(ClientErrors.watchClientClosedError());
-        }
-    }
-
-    List<Call> activeCalls() {
-        return flow.activeCalls();
-    }
-
-    boolean isClosed() {
+    @Override
+    public boolean isClosed() {
         return closed;
     }
 
-    /** Returns a number that advances with every call, for spreading requests over nodes. */
-    int roundRobinIndex() {
+    @Override
+    public int roundRobinIndex() {
         return nextRoundRobinIndex & 0xffff;
     }
 
-    /** Starts a call that the client issues itself. It is invisible to the user, and is never queued. */
-    void submitInternal(Call.Builder builder, BiConsumer<Result, Throwable> onComplete) {
-        Call call = new Call(this, builder);
-        call.internal = true;
+    // --- Sending ---
+
+    /** Creates a call that starts when it is run on the event loop. May be called from any thread. */
+    Call createCall(Call.Builder builder) {
+        return new Call(builder, new ClientFuture<>(transport), onSubmit);
+    }
+
+    @Override
+    public void submitInternal(Call.Builder builder, BiConsumer<Result, Throwable> onComplete) {
+        builder.internal = true;
+        Call call = createCall(builder);
         call.future.whenComplete(onComplete);
         submit(call);
     }
 
-    void submit(Call call) {
+    private void submit(Call call) {
         long nowMs = transport.nowMs();
         call.startedMs = nowMs;
         call.deadlineMs = Math.min(nowMs + call.timeoutMs, call.sharedDeadline.deadlineMs());
         call.nextCheckMs = call.deadlineMs;
         call.roundRobinIndex = nextRoundRobinIndex++ & 0xffff;
         if (closed) {
-            finishCall(call, null, ClientErrors.clientClosedError(call));
+            fail(call, ClientErrors.clientClosedError(call));
+        } else if (flow.tryAdmit(call)) {
+            activate(call);
         } else {
-            flow.admit(call);
+            queued.add(call);
+            scheduler.checkNoLaterThan(call.deadlineMs);
         }
+    }
+
+    private void activate(Call call) {
+        call.activeIndex = active.size();
+        active.add(call);
+        route(call);
     }
 
     /** Chooses the next destination of a call and sends the call there, or makes it wait if no node is available. */
-    void route(Call call) {
+    private void route(Call call) {
         long nowMs = transport.nowMs();
         if (call.pinnedAddress != null) {
             sendWhenConnected(call, connections.linkByAddress(call.pinnedAddress), nowMs);
-        } else if (connections.shardMap() == null) {
-            transitionToWaitState(call, Call.State.AWAITING_MAP, call.deadlineMs);
-            connections.connectToNextEndpoint(nowMs);
-            scheduleTimerNoLaterThan(nowMs + config.endpointStaggerDelayMs());
+            return;
+        }
+        if (shardMap() == null) {
+            await(call, State.AWAITING_MAP, call.deadlineMs);
+            connectToNextEndpoint(nowMs);
+            return;
+        }
+        call.targetsExternalProgram = shardMap().isOfPrograms();
+        String routingError = router.findRoutingError(call);
+        if (routingError != null) {
+            // The node or group may be newer than the cached map, and nothing else would refresh that map.
+            metadata.refreshShardMap(nowMs);
+            fail(call, ClientErrors.createCallError(call, KvException.Code.BAD_REQUEST, routingError));
+            return;
+        }
+        call.shardId = router.chooseShard(call);
+        call.groupId = router.chooseGroup(call);
+        NodeLink target = call.groupId == Call.NO_OWNER ? null : chooseNode(call, nowMs);
+        if (target != null) {
+            sendWhenConnected(call, target, nowMs);
         } else {
-            String routingError = router.resolveShardAndGroup(call);
-            NodeLink target =
-                    routingError != null || call.groupId == Call.NO_OWNER ? null : router.chooseNode(call, nowMs);
-            if (routingError != null) {
-                // The node or group may be newer than the cached map, and nothing else would refresh that map.
-                metadata.refreshShardMap(nowMs);
-                finishCall(call, null, ClientErrors.createCallError(call, KvException.Code.BAD_REQUEST, routingError));
-            } else if (target != null) {
-                sendWhenConnected(call, target, nowMs);
-            } else {
-                metadata.refreshMapIfGroupMayHaveChanged(call, nowMs);
-                retries.backOff(call, nowMs);
-            }
+            metadata.refreshMapIfGroupMayHaveChanged(call, nowMs);
+            backOff(call, nowMs);
         }
     }
 
-    void sendWhenConnected(Call call, NodeLink node, long nowMs) {
+    private void connectToNextEndpoint(long nowMs) {
+        connections.connectToNextEndpoint(nowMs);
+        scheduler.checkNoLaterThan(nowMs + config.endpointStaggerDelayMs());
+    }
+
+    private @Nullable NodeLink chooseNode(Call call, long nowMs) {
+        NodeLink node = router.findPreferredNode(call, nowMs);
+        if (node == null) {
+            List<NodeLink> candidates = router.candidatesFor(call);
+            int skipped = CallRouter.countCandidatesToSkip(call, candidates, nowMs);
+            if (skipped >= 0) {
+                node = candidates.get((call.roundRobinIndex + skipped) % candidates.size());
+                call.roundRobinIndex += node.wasRecentlyUnresponsive(nowMs) ? 0 : skipped + 1;
+            }
+        }
+        return node;
+    }
+
+    private NodeQueue queueOf(NodeLink node) {
+        return nodeQueues.computeIfAbsent(node, NodeQueue::new);
+    }
+
+    private void sendWhenConnected(Call call, NodeLink node, long nowMs) {
         if (node.state == NodeLink.State.OPEN) {
-            send(call, node);
+            send(call, queueOf(node));
             return;
         }
         if (node.state == NodeLink.State.IDLE) {
             connections.connect(node, nowMs);
-            scheduleTimerNoLaterThan(nowMs + config.requestTimeoutMs());
+            scheduler.checkNoLaterThan(nowMs + config.requestTimeoutMs());
         }
-        transitionToWaitState(
-                call,
-                Call.State.AWAITING_CONNECTION,
-                call.isPinnedToNode() ? call.deadlineMs : nowMs + config.failoverTimeoutMs());
-        node.unsentCalls.add(call);
-        call.awaitedLink = node;
+        long untilMs = call.isPinnedToNode() ? call.deadlineMs : nowMs + config.failoverTimeoutMs();
+        awaitInQueue(call, State.AWAITING_CONNECTION, untilMs, queueOf(node));
     }
 
-    private void send(Call call, NodeLink node) {
+    private void send(Call call, NodeQueue queue) {
         long nowMs = transport.nowMs();
         if (call.sharedDeadline.isExpiredOrCancelled(nowMs)) {
-            finishCall(call, null, ClientErrors.sharedDeadlineError(call));
+            fail(call, ClientErrors.sharedDeadlineError(call));
             return;
         }
-        if (call.isWrite && call.tag == null && !sessions.tryAssignRequestId(call)) {
-            return;
+        if (call.isWrite && call.tag == null) {
+            DeduplicationSession session = sessions.sessionFor(call);
+            if (!session.hasWindowCapacity()) {
+                session.waitingWrites.add(call);
+                await(call, State.AWAITING_WINDOW, call.deadlineMs);
+                return;
+            }
+            call.session = session;
+            call.tag = session.allocateRequestId();
         }
         if (call.request == null) {
             call.buildProtocolRequest(connections.sessionWatermark(call.shardId));
         }
-        if (call.request.leastVersion() > node.protocolVersion) {
-            String message = node.name + " runs an older release of kvctl, which can't do this.";
-            finishCall(call, null, ClientErrors.createCallError(call, KvException.Code.CONFLICT, message));
-            return;
-        }
-        if (call.largeBytes == 0) {
-            transmit(call, node, nowMs);
+        if (call.request.leastVersion() > queue.node.protocolVersion) {
+            String message = queue.node.name + " runs an older release of kvctl, which can't do this.";
+            fail(call, ClientErrors.createCallError(call, KvException.Code.CONFLICT, message));
+        } else if (call.largeBytes == 0) {
+            transmit(call, queue, nowMs);
+        } else if (queue.waitingLargeWrites.isEmpty() && FlowController.hasCapacityForLargeWrite(queue)) {
+            transmitLargeWrite(call, queue, nowMs);
         } else {
-            flow.sendLargeWrite(call, node, nowMs);
+            awaitInQueue(call, State.AWAITING_CAPACITY, nowMs + config.failoverTimeoutMs(), queue);
         }
     }
 
-    void transmit(Call call, NodeLink node, long nowMs) {
-        Call.Attempt attempt = connections.send(node, call, Math.max(0, call.deadlineMs - nowMs));
-        if (attempt == null) {
-            call.lastRejection = "too many requests are waiting for " + node.name;
+    private void sendWaitingLargeWrites(NodeQueue queue) {
+        if (isSendingLargeWrites) {
+            return; // Avoid recursion when a write fails immediately; the outer loop continues.
+        }
+        isSendingLargeWrites = true;
+        while (!closed && !queue.waitingLargeWrites.isEmpty() && FlowController.hasCapacityForLargeWrite(queue)) {
+            transmitLargeWrite(queue.waitingLargeWrites.element(), queue, transport.nowMs());
+        }
+        isSendingLargeWrites = false;
+    }
+
+    private void transmitLargeWrite(Call call, NodeQueue queue, long nowMs) {
+        if (call.sharedDeadline.isExpiredOrCancelled(nowMs)) {
+            fail(call, ClientErrors.sharedDeadlineError(call));
+        } else if (!FlowController.isTooLateToSend(call, queue.node.largeWriteLatency.latencyMs(), nowMs)) {
+            transmit(call, queue, nowMs);
+        } else if (call.attempts == 0) {
+            fail(call, ClientErrors.overloadError(call, queue.node, nowMs));
+        } else {
+            failAsUnavailable(call, nowMs);
+        }
+    }
+
+    private void transmit(Call call, NodeQueue queue, long nowMs) {
+        long correlationId = connections.send(queue.node, call.request, Math.max(0, call.deadlineMs - nowMs));
+        if (correlationId == ConnectionManager.NOT_SENT) {
+            call.lastRejection = "too many requests are waiting for " + queue.node.name;
             call.lastRejectionCode = Response.Code.BUSY;
-            retries.backOff(call, nowMs);
+            backOff(call, nowMs);
             return;
         }
+        Call.Attempt attempt = new Call.Attempt(call, queue, correlationId, transport.nowMs());
+        queue.addAttempt(attempt);
         call.pendingAttempts.add(attempt);
         call.attempts++;
         if (call.attempts > 1) {
-            config.events().onRetry(call, node);
+            events.onRetry(call, queue.node);
         }
         call.outcome.onAttemptSent();
         long failoverMs = nowMs + call.holdMs + config.failoverTimeoutMs();
-        transitionToWaitState(call, Call.State.SENT, call.isPinnedToNode() ? call.deadlineMs : failoverMs);
+        await(call, State.SENT, call.isPinnedToNode() ? call.deadlineMs : failoverMs);
     }
 
-    /**
-     * Puts a call into a waiting state until {@code untilMs} at the latest, and stops it waiting for a connection.
-     * Every state transition except the one to DONE goes through this method.
-     */
-    void transitionToWaitState(Call call, Call.State state, long untilMs) {
-        call.stopAwaitingConnection();
-        call.state = state;
+    /** Puts a call into a waiting state, and has it checked at {@code untilMs} or its deadline. */
+    private void await(Call call, State state, long untilMs) {
+        call.transitionTo(state);
         call.nextCheckMs = Math.min(untilMs, call.deadlineMs);
-        scheduleTimerNoLaterThan(call.nextCheckMs);
+        scheduler.checkNoLaterThan(call.nextCheckMs);
     }
+
+    /** Makes a call wait in a connection's queue, which it leaves with its next transition. */
+    private void awaitInQueue(Call call, State state, long untilMs, NodeQueue queue) {
+        await(call, state, untilMs);
+        queue.callsIn(state).add(call);
+        call.awaitedQueue = queue;
+    }
+
+    // --- Events of the links ---
 
     @Override
-    public void onResponse(Call.Attempt attempt, Response response) {
-        handleResponse(attempt, response);
-        flow.sendWaitingLargeWrites(attempt.node);
-    }
-
-    private void handleResponse(Call.Attempt attempt, Response response) {
-        Call call = attempt.call;
-        call.pendingAttempts.remove(attempt);
-        if (response instanceof Response.Refused refused) {
-            retries.onRejected(attempt, refused);
+    public void onResponse(NodeLink node, long correlationId, Response response) {
+        Call.Attempt attempt = queueOf(node).removeAttempt(correlationId);
+        if (attempt == null) {
             return;
         }
-        NodeLink node = attempt.node;
-        Result result = call.toResult(response, node);
+        if (attempt.call.largeBytes > 0) {
+            node.largeWriteLatency.record(attempt.sentMs, node.lastResponseMs);
+        }
+        attempt.call.pendingAttempts.remove(attempt);
+        if (response instanceof Response.Refused refused) {
+            onRejected(attempt, refused);
+        } else {
+            onAnswered(attempt, response);
+        }
+        sendWaitingLargeWrites(attempt.queue);
+    }
+
+    private void onAnswered(Call.Attempt attempt, Response response) {
+        Call call = attempt.call;
+        Result result = call.toResult(response, attempt.node);
         if (result.isStale() && call.watermark.isWatermarkNewerThanRead(result)) {
-            retries.onRejected(
-                    attempt,
-                    new Response.Refused(
-                            Response.Code.TOO_OLD,
-                            "Its data is older than what this client has " + "already seen.",
-                            0));
+            String message = "Its data is older than what this client has already seen.";
+            onRejected(attempt, new Response.Refused(Response.Code.TOO_OLD, message, 0));
             return;
         }
         connections.advanceSessionWatermark(call.request, result);
         int groupId = result.groupId() == Result.NO_GROUP ? attempt.groupId : result.groupId();
         if (response instanceof Response.MapReply reply) {
-            result = call.toResult(connections.updateShardMap(reply), node);
+            result = call.toResult(connections.updateShardMap(reply), attempt.node);
         } else if (groupId != Call.NO_GROUP && !result.isStale() && !call.allowsAnyReplica()) {
-            connections.updateCachedLeader(groupId, node.nodeId);
+            connections.updateCachedLeader(groupId, attempt.node.nodeId);
         }
-        finishCall(call, result, null);
+        finish(call, result, null);
     }
 
     @Override
     public void onShardMapChanged(@Nullable ShardMap previous) {
-        for (Call call : flow.activeCalls()) {
-            if (call.state == Call.State.AWAITING_MAP) {
+        for (Call call : List.copyOf(active)) {
+            Action action =
+                    call.shardId >= 0 && previous != null ? retries.afterMapChange(call, previous) : Action.NONE;
+            if (action != Action.NONE) {
+                call.useMigrationTarget = action == Action.FOLLOW_NEW_TARGET;
+                call.wrongGroupCount = call.useMigrationTarget ? call.wrongGroupCount : 0;
+            }
+            // An attempt may still be pending at the shard's old owner. The retry has the same request id, so it is
+            // safe if both arrive.
+            boolean isRerouted =
+                    action != Action.NONE && call.state != State.AWAITING_WINDOW && call.state != State.DONE;
+            if (isRerouted || call.state == State.AWAITING_MAP) {
                 route(call);
-            } else if (call.shardId >= 0 && previous != null) {
-                retries.rerouteAfterMapChange(call, previous);
             }
         }
     }
 
     @Override
     public void onConnected(NodeLink node) {
-        while (node.state == NodeLink.State.OPEN && !node.unsentCalls.isEmpty()) {
-            Call call = node.unsentCalls.poll();
-            call.awaitedLink = null;
+        NodeQueue queue = queueOf(node);
+        while (!queue.unsentCalls.isEmpty()) {
+            Call call = queue.unsentCalls.element();
             if (call.pinnedNodeId == 0 || call.pinnedNodeId == node.nodeId || call.pinnedAddress != null) {
-                send(call, node);
+                send(call, queue);
             } else {
                 route(call); // The address now leads to another node.
             }
@@ -270,125 +363,347 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     }
 
     @Override
-    public void onDisconnected(NodeLink node, List<Call> unsentCalls, List<Call.Attempt> pendingAttempts) {
+    public void onDisconnected(NodeLink node) {
+        NodeQueue queue = queueOf(node);
+        nodeQueues.remove(node);
         connections.invalidateCachedLeader(node);
-        for (Call call : unsentCalls) {
-            call.awaitedLink = null;
-            retries.retryAfterDisconnect(call);
-        }
+        List<Call.Attempt> pendingAttempts = List.copyOf(queue.pendingAttempts.values());
+        List<Call> unsentCalls = new ArrayList<>(queue.unsentCalls);
+        unsentCalls.addAll(queue.waitingLargeWrites);
+        unsentCalls.forEach(this::retryAfterDisconnect);
         for (Call.Attempt attempt : pendingAttempts) {
-            Call call = attempt.call;
-            call.pendingAttempts.remove(attempt);
-            if (call.state == Call.State.SENT) {
-                retries.retryAfterDisconnect(call);
+            attempt.call.pendingAttempts.remove(attempt);
+            if (attempt.call.state == State.SENT) {
+                retryAfterDisconnect(attempt.call);
             }
         }
-        if (connections.shardMap() == null) {
-            failCallsIfBootstrapFailed();
+        if (shardMap() == null) {
+            for (Call call : List.copyOf(active)) {
+                if (call.state == State.AWAITING_MAP && connections.allEndpointsFailedPermanently(call.startedMs)) {
+                    failAsUnavailable(call, transport.nowMs());
+                }
+            }
             connections.connectToNextEndpoint(transport.nowMs());
         }
     }
 
-    /**
-     * Fails the calls that are waiting for the first shard map if every endpoint has failed with an error that retrying
-     * will not fix.
-     */
-    private void failCallsIfBootstrapFailed() {
-        for (Call call : flow.activeCalls()) {
-            if (call.state == Call.State.AWAITING_MAP && connections.allEndpointsFailedPermanently(call.startedMs)) {
-                finishCall(call, null, ClientErrors.timeoutOrUnavailableError(call, connections, transport.nowMs()));
+    // --- Retries ---
+
+    private void retryAfterDisconnect(Call call) {
+        switch (retries.afterDisconnect(call)) {
+            case FAIL -> failAsUnavailable(call, transport.nowMs());
+            case GIVE_UP -> giveUp(call, transport.nowMs());
+            case RETRY_NOW -> {
+                call.immediateRetries++;
+                route(call);
+            }
+            default -> backOff(call, transport.nowMs());
+        }
+    }
+
+    private void onRejected(Call.Attempt attempt, Response.Refused refused) {
+        Call call = attempt.call;
+        NodeLink node = attempt.node;
+        long nowMs = transport.nowMs();
+        call.outcome.onAttemptRejected(refused.code());
+        Action action = retries.afterRejection(attempt, refused, nowMs);
+        if (action != Action.NONE && !call.hasGivenUp) {
+            call.lastRejectionCode = refused.code();
+            call.lastRejection = node.name + ": " + refused.message();
+        }
+        switch (action) {
+            case NONE -> {}
+            case FAIL -> fail(call, ClientErrors.rejectionError(call, node, refused));
+            case GIVE_UP -> giveUp(call, nowMs);
+            case FOLLOW_LEADER_HINT -> followLeaderHint(call, node, refused.leaderId(), nowMs);
+            case SWITCH_GROUP -> switchGroup(call, node, nowMs);
+            case RENEW_SESSION -> renewSession(call, refused.rememberedFromMs());
+            case TRY_NEXT_REPLICA -> {
+                call.staleReplicaCount++;
+                route(call);
+            }
+            case FORGET_LEADER, RESTART_READ -> {
+                call.staleReplicaCount = action == Action.RESTART_READ ? 0 : call.staleReplicaCount;
+                connections.invalidateCachedLeader(call.groupId, node);
+                backOff(call, nowMs);
+            }
+            default -> backOff(call, nowMs);
+        }
+    }
+
+    private void backOff(Call call, long nowMs) {
+        call.useMigrationTarget ^= call.wrongGroupCount > 0 && router.isShardMigrating(call);
+        scheduleRetry(call, nowMs + RetryPolicy.backoffMs(call, transport.random()));
+        call.backoffs++;
+    }
+
+    private void scheduleRetry(Call call, long untilMs) {
+        call.immediateRetries = 0;
+        await(call, State.BACKOFF, untilMs);
+    }
+
+    private void giveUp(Call call, long nowMs) {
+        call.hasGivenUp = true;
+        if (call.pendingAttempts.isEmpty()) {
+            failAsUnavailable(call, nowMs);
+        } else {
+            await(call, State.SENT, call.deadlineMs);
+        }
+    }
+
+    private void switchGroup(Call call, NodeLink node, long nowMs) {
+        metadata.refreshShardMap(nowMs);
+        if (call.lastRejectionCode == Response.Code.NOT_LEADER
+                || !connections.isNodeInGroup(call.groupId, node.nodeId)) {
+            connections.invalidateCachedLeader(call.groupId, node);
+        }
+        call.useMigrationTarget ^= router.isShardMigrating(call);
+        if (call.wrongGroupCount++ == 0 && router.isShardMigrating(call)) {
+            route(call);
+        } else {
+            scheduleRetry(call, nowMs + RetryPolicy.wrongGroupBackoffMs(call, transport.random()));
+        }
+    }
+
+    private void followLeaderHint(Call call, NodeLink node, int hint, long nowMs) {
+        int groupId = call.groupId;
+        boolean leaderChanged = metadata.applyLeaderHint(groupId, node, hint, nowMs);
+        NodeLink leader = connections.linkById(connections.cachedLeaderId(groupId));
+        if (retries.afterLeaderHint(call, leader, nowMs) == Action.RETRY_NOW) {
+            call.immediateRetries++;
+            sendWhenConnected(call, leader, nowMs);
+        } else {
+            backOff(call, nowMs);
+        }
+        if (leaderChanged && retries.tryRetryOnNewLeader(groupId, nowMs)) {
+            reroute(groupId, each -> each.state == State.BACKOFF);
+        }
+    }
+
+    private void reroute(int groupId, Predicate<Call> filter) {
+        for (Call call : List.copyOf(active)) {
+            if (call.groupId == groupId && filter.test(call)) {
+                route(call);
             }
         }
     }
 
-    void scheduleTimerNoLaterThan(long atMs) {
-        if (atMs < nextTimerMs) {
-            nextTimerMs = atMs;
-            transport.wakeAt(atMs);
+    /**
+     * Handles a write whose deduplication session the nodes have evicted. If no other attempt may have been applied,
+     * the write is retried with a new request id. Otherwise its outcome is unknown (HAZARDS E4).
+     */
+    private void renewSession(Call call, long rememberedFromMs) {
+        if (call.outcome.resolveExpiredAttempt()) {
+            if (sessions.tryReplaceExpiredSession(call, rememberedFromMs)) {
+                resumeWaitingWrites(call.session);
+            }
+            call.session = null;
+            call.tag = null;
+            call.request = null;
+            backOff(call, transport.nowMs());
+        } else if (!call.pendingAttempts.isEmpty()) {
+            backOff(call, transport.nowMs()); // The other attempts may still be rejected, or report their result.
+        } else {
+            fail(call, ClientErrors.sessionExpiredError(call));
         }
     }
 
-    /** Processes all retries, call deadlines and connection timeouts that are due, and schedules the next timer. */
+    private void resumeWaitingWrites(DeduplicationSession session) {
+        while (!session.waitingWrites.isEmpty() && (session.isRetired() || session.hasWindowCapacity())) {
+            Call call = session.waitingWrites.poll();
+            if (call.state == State.AWAITING_WINDOW) {
+                route(call);
+            }
+        }
+    }
+
+    // --- Timeouts ---
+
+    /** Processes all retries, call deadlines and connection timeouts that are due, and requests the next check. */
     void onTimer() {
         long nowMs = transport.nowMs();
-        nextTimerMs = Long.MAX_VALUE;
-        for (Call call : flow.activeCalls()) {
-            if (call.state != Call.State.DONE && call.nextCheckMs <= nowMs) {
-                retries.processDueCall(call, nowMs);
+        for (Call call : List.copyOf(active)) {
+            if (call.state != State.DONE && call.deadlineMs <= nowMs) {
+                timeOut(call, nowMs);
+            } else if (call.state != State.DONE && call.nextCheckMs <= nowMs) {
+                retryDueCall(call, nowMs);
             }
         }
-        flow.failExpiredQueuedCalls(nowMs);
+        for (Iterator<Call> i = queued.iterator(); i.hasNext(); ) {
+            Call call = i.next();
+            if (call.deadlineMs <= nowMs) {
+                i.remove();
+                fail(call, ClientErrors.queueTimeoutError(call));
+            }
+        }
         for (NodeLink node : List.copyOf(connections.allLinks())) {
-            flow.sendWaitingLargeWrites(node);
-            connections.checkProbe(node, nowMs);
+            if (node.state == NodeLink.State.OPEN) {
+                sendWaitingLargeWrites(queueOf(node));
+                connections.checkProbe(node, queueOf(node).pendingLargeBytes > 0, nowMs);
+            }
             if (node.state == NodeLink.State.CONNECTING) {
-                long untilMs = node.connectStartedMs + config.requestTimeoutMs();
-                if (untilMs <= nowMs) {
-                    connections.closeUnresponsiveConnection(
-                            node, node.describeSilence("did not respond to the handshake"));
-                } else {
-                    scheduleTimerNoLaterThan(untilMs);
-                }
+                connections.checkHandshake(node, nowMs);
             }
         }
-        if (connections.shardMap() == null && flow.hasActiveCalls()) {
-            connections.connectToNextEndpoint(nowMs);
-            scheduleTimerNoLaterThan(nowMs + config.endpointStaggerDelayMs());
+        if (shardMap() == null && !active.isEmpty()) {
+            connectToNextEndpoint(nowMs);
         }
-        flow.scheduleNextCheck();
+        active.forEach(call -> scheduler.checkNoLaterThan(call.nextCheckMs));
+        queued.forEach(call -> scheduler.checkNoLaterThan(call.deadlineMs));
+    }
+
+    private void timeOut(Call call, long nowMs) {
+        List<Call.Attempt> pendingAttempts = List.copyOf(call.pendingAttempts);
+        if (call.state == State.AWAITING_CAPACITY) {
+            fail(call, ClientErrors.overloadError(call, call.awaitedQueue.node, nowMs));
+        } else {
+            failAsUnavailable(call, nowMs);
+        }
+        for (Call.Attempt attempt : pendingAttempts) {
+            NodeLink node = attempt.node;
+            if (node.state == NodeLink.State.OPEN && node.lastResponseMs + config.requestTimeoutMs() <= nowMs) {
+                connections.closeUnresponsiveConnection(node, "did not respond");
+            }
+        }
+    }
+
+    /** Retries a call whose backoff or failover timeout has passed. A large write moves only to a new leader. */
+    private void retryDueCall(Call call, long nowMs) {
+        NodeLink holder = FlowController.findNodeHoldingLargeWrite(call);
+        if (holder != null) {
+            call.nextCheckMs = Math.min(call.deadlineMs, nowMs + Math.max(1, config.failoverTimeoutMs() / 2));
+            if (holder.lastResponseMs + config.failoverTimeoutMs() <= nowMs) {
+                int groupId = call.groupId;
+                Predicate<Call> isHeld = each -> holder.equals(FlowController.findNodeHoldingLargeWrite(each));
+                metadata.lookUpLeader(groupId, holder, () -> reroute(groupId, isHeld));
+            }
+            return;
+        }
+        boolean unresponsive = call.state == State.AWAITING_CONNECTION;
+        if (unresponsive) {
+            connections.markUnresponsive(call.awaitedQueue.node, nowMs);
+        }
+        for (Call.Attempt attempt : call.pendingAttempts) {
+            if (attempt.node.lastResponseMs + config.failoverTimeoutMs() <= nowMs) {
+                connections.markUnresponsive(attempt.node, nowMs);
+                unresponsive = true;
+            }
+        }
+        if (unresponsive) {
+            metadata.refreshMapIfGroupMayHaveChanged(call, nowMs);
+        }
+        if (call.wrongGroupCount > 0 && call.state != State.BACKOFF) {
+            // The call's group is unresponsive. If the shard is migrating, the other group may be serving it.
+            call.useMigrationTarget ^= router.isShardMigrating(call);
+        }
+        route(call);
+    }
+
+    // --- Completion ---
+
+    private void failAsUnavailable(Call call, long nowMs) {
+        fail(call, ClientErrors.timeoutOrUnavailableError(call, connections, nowMs));
+    }
+
+    private void fail(Call call, KvException failure) {
+        finish(call, null, failure);
     }
 
     /** Completes a call and releases its resources. Exactly one of {@code result} and {@code failure} is non-null. */
-    void finishCall(Call call, @Nullable Result result, @Nullable KvException failure) {
-        call.stopAwaitingConnection();
-        call.state = Call.State.DONE;
+    private void finish(Call call, @Nullable Result result, @Nullable KvException failure) {
+        call.transitionTo(State.DONE);
         for (Call.Attempt attempt : call.pendingAttempts) {
-            attempt.node.removeAttempt(attempt.correlationId);
+            attempt.queue.removeAttempt(attempt.correlationId);
             if (call.largeBytes > 0) {
-                scheduleTimerNoLaterThan(transport.nowMs());
+                scheduler.checkNoLaterThan(transport.nowMs());
             }
         }
         call.pendingAttempts.clear();
-        flow.release(call);
+        if (call.activeIndex >= 0) {
+            flow.release(call);
+            Call last = active.remove(active.size() - 1);
+            if (last != call) {
+                active.set(call.activeIndex, last);
+                last.activeIndex = call.activeIndex;
+            }
+        }
         if (call.session != null) {
             sessions.releaseSequenceNumber(call, failure);
+            resumeWaitingWrites(call.session);
         }
         if (!call.internal) {
             onCallFinished.run();
         }
         if (failure == null) {
-            config.events().onCallSucceeded(call);
+            events.onCallSucceeded(call);
             call.future.complete(result);
         } else {
             if (!closed) {
-                config.events().onCallFailed(call, failure, connections);
+                events.onCallFailed(call, failure, connections);
             }
             call.future.completeExceptionally(failure);
         }
-        flow.activateQueuedCalls();
+        if (!isAdmitting) { // Avoid recursion when a dequeued call finishes immediately; the outer loop continues.
+            isAdmitting = true;
+            while (!closed && !queued.isEmpty() && flow.tryAdmit(queued.element())) {
+                activate(queued.remove());
+            }
+            isAdmitting = false;
+        }
     }
 
-    /**
-     * Fails all unfinished calls and watches, and rejects new ones. {@code failureMapper} receives each call with its default
-     * "client closed" exception, and returns the exception to fail it with.
-     */
-    void close(BiFunction<Call, KvException, KvException> failureMapper) {
+    /** Fails all unfinished calls and watches, and rejects new ones. The mapper may replace each call's exception. */
+    void close(UnaryOperator<KvException> failureMapper) {
         closed = true;
-        for (Call call : flow.takeUnfinishedCalls()) {
-            if (call.state != Call.State.DONE) {
-                finishCall(call, null, failureMapper.apply(call, ClientErrors.clientClosedError(call)));
+        List<Call> unfinished = new ArrayList<>(active);
+        unfinished.addAll(queued);
+        queued.clear();
+        for (Call call : unfinished) {
+            if (call.state != State.DONE) {
+                fail(call, failureMapper.apply(ClientErrors.clientClosedError(call)));
             }
         }
-        failWatchesOfClosedViews();
+        onViewClosed();
+    }
+
+    void onViewClosed() {
+        if (extension != null) {
+            extension.onClosed(ClientErrors.watchClientClosedError());
+        }
     }
 
     void onTransportFailure(Throwable cause) {
-        config.events().onTransportFailure(cause);
+        events.onTransportFailure(cause);
         closed = true;
-        if (watches != null) {
-            watches.failWatchesOfClosedViews(ClientErrors.internalError(cause, KvException.Outcome.NOT_APPLIED, null));
+        if (extension != null) {
+            extension.onClosed(ClientErrors.internalError(cause, KvException.Outcome.NOT_APPLIED, null));
         }
-        close((call, failure) -> ClientErrors.internalError(
+        close(failure -> ClientErrors.internalError(
                 cause, failure.outcome(), failure.requestId().orElse(null)));
+    }
+
+    /** Checks the invariants of all calls and watches, which hold between any two callbacks of the transport. */
+    void checkInvariants() {
+        require(queued.isEmpty() || !flow.hasCapacity(), "a call is queued only while the limit is reached");
+        for (Call call : active) {
+            State state = call.state;
+            boolean isInQueue = call.awaitedQueue != null
+                    && call.awaitedQueue.callsIn(state).contains(call);
+            require(state != State.QUEUED && state != State.DONE, "an active call has started and has not finished");
+            require(
+                    scheduler.nextCheckMs() <= Math.min(call.nextCheckMs, call.deadlineMs),
+                    "a call is checked in time");
+            require(
+                    isInQueue == (state == State.AWAITING_CONNECTION || state == State.AWAITING_CAPACITY),
+                    "exactly the calls that wait for a node are in its queue");
+            require(state != State.SENT || !call.pendingAttempts.isEmpty(), "a sent call has a pending attempt");
+            for (Call.Attempt attempt : call.pendingAttempts) {
+                require(nodeQueues.get(attempt.node) == attempt.queue, "a pending attempt has an open connection");
+                require(!call.isWrite || call.tag != null && call.outcome.isUnknown(), "a pending write is in doubt");
+            }
+        }
+        if (extension != null) {
+            extension.checkInvariants();
+        }
     }
 }

@@ -2,13 +2,12 @@ package kvctl.client;
 
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Routes a call to a shard, a Raft group and one of that group's nodes. During a migration, either the source or the
+ * Chooses the shard, the Raft group and the node for a call's attempt. During a migration, either the source or the
  * target group serves the shard, and the shard map does not say which. A call that one of them rejects therefore
  * alternates between the two (HAZARDS G13).
  */
@@ -19,43 +18,37 @@ final class CallRouter {
         this.connections = connections;
     }
 
-    /**
-     * Sets a call's shard and group from the shard map. The group is {@link Call#NO_OWNER} if no group owns the shard.
-     *
-     * @return null on success, or an error message if the call names a node, shard or group that does not exist
-     */
+    /** Returns an error message if a call names a node, shard or group that does not exist, and otherwise null. */
     @Nullable
-    String resolveShardAndGroup(Call call) {
-        ShardMap map = connections.shardMap();
-        int shards = map.shardGroups().length;
-        call.targetsExternalProgram = map.isOfPrograms();
+    String findRoutingError(Call call) {
+        int shards = connections.shardMap().shardGroups().length;
         if (call.pinnedNodeId != 0 && connections.linkById(call.pinnedNodeId) == null) {
             return "There is no node " + call.pinnedNodeId + ".";
         }
-        if (call.key != null) {
-            call.shardId = Shards.forKey(call.key, shards);
-        } else if (call.pinnedShardId >= shards) {
+        if (call.key == null && call.pinnedShardId >= shards) {
             return "There is no shard " + call.pinnedShardId + "; shards are 0 to " + (shards - 1) + ".";
-        } else {
-            call.shardId = call.pinnedShardId;
         }
-        if (call.pinnedNodeId != 0) {
+        boolean isRoutedByGroup = call.key == null && call.pinnedShardId < 0 && call.pinnedNodeId == 0;
+        if (!isRoutedByGroup || call.pinnedGroupId == Call.NO_GROUP || connections.group(call.pinnedGroupId) != null) {
             return null;
         }
-        if (call.shardId >= 0) {
-            call.groupId = chooseGroup(call, map);
-            return null;
-        }
-        call.groupId = call.pinnedGroupId;
-        if (call.groupId == Call.NO_GROUP || connections.group(call.groupId) != null) {
-            return null;
-        }
-        return call.groupId == ShardMap.CONTROLLER
+        return call.pinnedGroupId == ShardMap.CONTROLLER
                 ? "This cluster has no controller, so its shards can't move."
-                : "There is no group " + call.groupId + ".";
+                : "There is no group " + call.pinnedGroupId + ".";
     }
 
-    private int chooseGroup(Call call, ShardMap map) {
+    int chooseShard(Call call) {
+        return call.key == null
+                ? call.pinnedShardId
+                : Shards.forKey(call.key, connections.shardMap().shardGroups().length);
+    }
+
+    /** Returns the group for a call whose shard has been chosen, or {@link Call#NO_OWNER} if no group owns the shard. */
+    int chooseGroup(Call call) {
+        if (call.pinnedNodeId != 0 || call.shardId < 0) {
+            return call.pinnedNodeId != 0 ? Call.NO_GROUP : call.pinnedGroupId;
+        }
+        ShardMap map = connections.shardMap();
         int owner = groupIdOrNoOwner(map.shardGroups()[call.shardId]);
         int target = groupIdOrNoOwner(map.movingTo()[call.shardId]);
         if (target != Call.NO_OWNER && (call.useMigrationTarget || owner == Call.NO_OWNER)) {
@@ -68,26 +61,16 @@ final class CallRouter {
         return groupId == ShardMap.NO_GROUP || connections.group(groupId) == null ? Call.NO_OWNER : groupId;
     }
 
-    /**
-     * Switches a call between the source and target groups of its shard's migration. Returns false if the shard is not
-     * migrating.
-     */
-    boolean switchToOtherMigrationGroup(Call call) {
-        if (call.shardId < 0 || groupIdOrNoOwner(connections.shardMap().movingTo()[call.shardId]) == Call.NO_OWNER) {
-            return false;
-        }
-        call.useMigrationTarget = !call.useMigrationTarget;
-        return true;
+    boolean isShardMigrating(Call call) {
+        return call.shardId >= 0 && groupIdOrNoOwner(connections.shardMap().movingTo()[call.shardId]) != Call.NO_OWNER;
     }
 
     /**
-     * Chooses the node for a call's next attempt: the leader if it is known and healthy, otherwise the next replica in
-     * round-robin order. A read that any replica may serve goes to the next replica, and to the leader only after all
-     * replicas were too stale. Returns null if every candidate has a pending attempt for this call or has failed
-     * recently.
+     * Returns the node to which a call is pinned, or the leader if it is known and healthy. Returns null if the call
+     * goes to the next replica instead, as a read that any replica may serve does until all of them were too stale.
      */
     @Nullable
-    NodeLink chooseNode(Call call, long nowMs) {
+    NodeLink findPreferredNode(Call call, long nowMs) {
         if (call.pinnedNodeId != 0) {
             return connections.linkById(call.pinnedNodeId);
         }
@@ -95,9 +78,10 @@ final class CallRouter {
         boolean useAnyNode = call.groupId == Call.NO_GROUP
                 || call.allowsAnyReplica() && !areAllReplicasTooStale(call)
                 || call.targetsExternalProgram && call.rotatesNodes && call.attempts == 0;
-        if (!useAnyNode && leader != null && canSendTo(call, leader, nowMs)) {
-            return leader;
-        }
+        return !useAnyNode && leader != null && canSendTo(call, leader, nowMs) ? leader : null;
+    }
+
+    List<NodeLink> candidatesFor(Call call) {
         List<NodeLink> candidates = new ArrayList<>();
         if (call.groupId == Call.NO_GROUP) {
             candidates.addAll(connections.allLinks());
@@ -106,17 +90,24 @@ final class CallRouter {
                 candidates.add(connections.linkById(nodeId));
             }
         }
-        NodeLink fallback = null;
+        return candidates;
+    }
+
+    /**
+     * Returns how many candidates to skip in round-robin order, preferring responsive ones. Returns -1 if every
+     * candidate has a pending attempt for this call or has failed recently.
+     */
+    static int countCandidatesToSkip(Call call, List<NodeLink> candidates, long nowMs) {
+        int fallback = -1;
         for (int i = 0; i < candidates.size(); i++) {
             NodeLink candidate = candidates.get((call.roundRobinIndex + i) % candidates.size());
             if (candidate == null || call.hasPendingAttemptOnNode(candidate) || candidate.hasFailedRecently(nowMs)) {
                 continue;
             }
             if (!candidate.wasRecentlyUnresponsive(nowMs)) {
-                call.roundRobinIndex += i + 1;
-                return candidate;
+                return i;
             }
-            fallback = fallback == null ? candidate : fallback;
+            fallback = fallback < 0 ? i : fallback;
         }
         return fallback;
     }
@@ -127,15 +118,7 @@ final class CallRouter {
         return group == null || call.staleReplicaCount >= group.nodeIds().size();
     }
 
-    /**
-     * Returns whether a rejection is temporary, so that a read pinned to the rejecting node should be retried there
-     * after a delay.
-     */
-    static boolean isTransientRejection(Response.Code code) {
-        return code == Response.Code.TOO_OLD || code == Response.Code.NOT_LEADER || code == Response.Code.BUSY;
-    }
-
-    static boolean canSendTo(Call call, NodeLink node, long nowMs) {
+    private static boolean canSendTo(Call call, NodeLink node, long nowMs) {
         // A silent node may only be overloaded, and a large write is too expensive to try at the other nodes.
         boolean ignoresSilence = call.largeBytes > 0 && node != null && node.state == NodeLink.State.OPEN;
         return !call.hasPendingAttemptOnNode(node) && (ignoresSilence || isNodeHealthy(node, nowMs));

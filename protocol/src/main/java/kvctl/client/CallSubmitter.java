@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Consumer;
+import kvctl.net.InvariantMonitor;
 import kvctl.protocol.Ack;
 import kvctl.protocol.FrameCodec;
 import kvctl.protocol.KeyEvent;
@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * thread-safe. A write keeps its request id across retries, so it takes effect at most once (HAZARDS E1, E9).
  */
 final class CallSubmitter {
+    final CallDispatcher dispatcher;
     final Transport transport;
     final ClientConfig config;
     final @Nullable Reads reads;
@@ -33,7 +34,6 @@ final class CallSubmitter {
     final SharedDeadline sharedDeadline;
     volatile long requestTimeoutMs;
 
-    private final CallDispatcher dispatcher;
     private final AtomicInteger pendingCalls;
     private final boolean zeroCopy;
 
@@ -47,7 +47,7 @@ final class CallSubmitter {
     private boolean isCleanerRegistered;
 
     /** Creates the submitter of a new client and starts its transport. */
-    CallSubmitter(ClientConfig config, Transport transport, boolean zeroCopy) {
+    CallSubmitter(ClientConfig config, Transport transport, ClientEventListener events, boolean zeroCopy) {
         this.transport = transport;
         this.config = config;
         this.reads = null;
@@ -56,10 +56,13 @@ final class CallSubmitter {
         this.requestTimeoutMs = config.requestTimeoutMs();
         this.pendingCalls = new AtomicInteger();
         this.zeroCopy = zeroCopy;
-        this.dispatcher = new CallDispatcher(transport, config, pendingCalls::decrementAndGet);
+        this.dispatcher = new CallDispatcher(transport, config, events, pendingCalls::decrementAndGet);
         this.original = this;
         this.isViewClosed = new AtomicBoolean();
-        transport.start(dispatcher::onTimer, dispatcher::onTransportFailure);
+        if (transport instanceof InvariantMonitor monitor) {
+            monitor.setInvariantCheck(dispatcher::checkInvariants);
+        }
+        dispatcher.scheduler.start(dispatcher::onTimer, dispatcher::onTransportFailure);
     }
 
     private CallSubmitter(
@@ -170,7 +173,7 @@ final class CallSubmitter {
     }
 
     CompletableFuture<Result> badRequest(String message) {
-        CompletableFuture<Result> future = dispatcher.createFuture();
+        CompletableFuture<Result> future = new ClientFuture<>(transport);
         future.completeExceptionally(KvException.notAppliedError(KvException.Code.BAD_REQUEST, message));
         return future;
     }
@@ -179,7 +182,7 @@ final class CallSubmitter {
         builder.timeoutMs = Math.min(builder.timeoutMs, requestTimeoutMs);
         builder.sharedDeadline = sharedDeadline;
         builder.submitter = this;
-        Call call = new Call(dispatcher, builder);
+        Call call = dispatcher.createCall(builder);
         if (pendingCalls.incrementAndGet() > config.maxWaiting() && !call.isUrgent) {
             pendingCalls.decrementAndGet();
             String message = config.maxWaiting() + " requests are already waiting in this client.";
@@ -189,11 +192,6 @@ final class CallSubmitter {
             call.future.completeExceptionally(ClientErrors.clientClosedError(call));
         }
         return call.future;
-    }
-
-    /** Queues a task for the client's watches on the event loop. Returns false if the client has been closed. */
-    boolean executeOnWatches(Consumer<WatchMultiplexer> task) {
-        return transport.execute(() -> task.accept(dispatcher.watches()));
     }
 
     boolean isViewClosed() {
@@ -232,7 +230,7 @@ final class CallSubmitter {
         }
         isViewClosed.set(true);
         if (hasHadWatches) {
-            transport.execute(dispatcher::failWatchesOfClosedViews);
+            transport.execute(dispatcher::onViewClosed);
         }
         if (transport instanceof SocketTransport) {
             original.closeWhenUnreachable();
@@ -253,8 +251,8 @@ final class CallSubmitter {
 
     private static Runnable closeAction(Transport transport, CallDispatcher dispatcher) {
         return () -> transport.execute(() -> {
-            dispatcher.close((call, failure) -> failure);
-            transport.stop();
+            dispatcher.close(failure -> failure);
+            dispatcher.scheduler.stop();
         });
     }
 

@@ -17,7 +17,6 @@ import java.util.List;
  * @param maxWaiting the maximum number of requests that are in flight or queued; further requests fail with BUSY
  * @param giveUpWhenAllRefuse whether to fail immediately, instead of at the deadline, if every endpoint refuses the
  *     connection
- * @param events the observer of the client's connections and calls
  */
 record ClientConfig(
         List<String> endpoints,
@@ -29,8 +28,7 @@ record ClientConfig(
         long failoverTimeoutMs,
         int maxInFlight,
         int maxWaiting,
-        boolean giveUpWhenAllRefuse,
-        ClientEventListener events) {
+        boolean giveUpWhenAllRefuse) {
     /**
      * The delay before the first retry. It doubles only on every second retry, so that a call does not keep waiting
      * long after an election has finished.

@@ -42,6 +42,12 @@ final class ClientErrors {
         return error;
     }
 
+    static void require(boolean holds, String invariant) {
+        if (!holds) {
+            throw new IllegalStateException("violated invariant: " + invariant);
+        }
+    }
+
     static KvException interruptedError() {
         String message = "Interrupted while waiting for a response; a write may still be applied.";
         return new KvException(KvException.Code.UNKNOWN, KvException.Outcome.UNKNOWN, message, null, null);

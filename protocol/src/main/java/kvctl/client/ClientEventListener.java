@@ -4,19 +4,7 @@ package kvctl.client;
  * Observes a client's connections and calls, on the transport's event loop. A listener must not affect the client.
  * This base class ignores all events, so that a simulated client never reaches a logging framework.
  */
-class ClientEventListener {
-    /** Called when a node has accepted a connection or responded to a request. */
-    void onNodeResponded(NodeLink node) {}
-
-    /**
-     * Called when a connection has closed or could not be established, while the node is still cached as the leader of
-     * its groups. {@link NodeLink#problem} holds the reason.
-     */
-    void onConnectionFailed(NodeLink node, ConnectionManager connections) {}
-
-    /** Called when the client learns that another node has replaced an unresponsive leader. */
-    void onUnresponsiveLeaderReplaced(NodeLink node, ConnectionManager connections) {}
-
+class ClientEventListener implements ConnectionManager.HealthListener {
     /** Called when a call has been sent again. */
     void onRetry(Call call, NodeLink node) {}
 

@@ -6,7 +6,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.LongConsumer;
 import kvctl.protocol.Frame;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
@@ -35,14 +34,24 @@ final class ConnectionManager {
         /** Called when the connection to a node has opened, so the calls that were waiting for it can be sent. */
         void onConnected(NodeLink node);
 
-        void onResponse(Call.Attempt attempt, Response response);
+        void onResponse(NodeLink node, long correlationId, Response response);
 
-        /**
-         * Called when the connection to a node has closed. The {@code unsentCalls} were never sent on it, whereas the
-         * outcome of the {@code pendingAttempts} is unknown.
-         */
-        void onDisconnected(NodeLink node, List<Call> unsentCalls, List<Call.Attempt> pendingAttempts);
+        /** Called when the connection to a node has closed, so the outcome of its unanswered requests is unknown. */
+        void onDisconnected(NodeLink node);
     }
+
+    /** Observes the health of the nodes, for logging. It must not affect the client. */
+    interface HealthListener {
+        /** Called when a node has accepted a connection or responded to a request. */
+        default void onNodeResponded(NodeLink node) {}
+
+        /** Called with {@link NodeLink#problem} set, while the node is still cached as the leader of its groups. */
+        default void onConnectionFailed(NodeLink node, ConnectionManager connections) {}
+
+        default void onUnresponsiveLeaderReplaced(NodeLink node, ConnectionManager connections) {}
+    }
+
+    static final long NOT_SENT = -1;
 
     /**
      * The pause between probes that open a second connection to a slow node, as a multiple of the failover timeout.
@@ -52,7 +61,9 @@ final class ConnectionManager {
 
     private final Transport transport;
     private final ClientConfig config;
+    private final TaskScheduler scheduler;
     private final ConnectionListener listener;
+    private final HealthListener health;
     private final Map<String, NodeLink> linksByAddress = new LinkedHashMap<>();
     private final Map<Integer, NodeLink> linksById = new TreeMap<>();
     private final Map<Integer, ShardMap.Group> groups = new TreeMap<>();
@@ -81,10 +92,17 @@ final class ConnectionManager {
     /** Whether at least two remote nodes have been reached through loopback ports that are forwarded to them. */
     private boolean hasMultipleForwards;
 
-    ConnectionManager(Transport transport, ClientConfig config, ConnectionListener listener) {
+    ConnectionManager(
+            Transport transport,
+            ClientConfig config,
+            TaskScheduler scheduler,
+            ConnectionListener listener,
+            HealthListener health) {
         this.transport = transport;
         this.config = config;
+        this.scheduler = scheduler;
         this.listener = listener;
+        this.health = health;
         this.clusterId = config.clusterId();
         for (String endpoint : config.endpoints()) {
             endpoints.add(linkByAddress(endpoint));
@@ -154,7 +172,7 @@ final class ConnectionManager {
         int cachedId = cachedLeaderId(groupId);
         NodeLink replaced = cachedId == nodeId ? null : linksById.get(cachedId);
         if (replaced != null && replaced.wasRecentlyUnresponsive(transport.nowMs())) {
-            config.events().onUnresponsiveLeaderReplaced(replaced, this);
+            health.onUnresponsiveLeaderReplaced(replaced, this);
         }
         Integer previous = leaders.put(groupId, nodeId);
         return nodeId != 0 && (previous == null || previous != nodeId);
@@ -369,41 +387,34 @@ final class ConnectionManager {
                 .withToken(config.credentials().tokenFor(host, Integer.parseInt(address.substring(colon + 1))));
     }
 
-    /**
-     * Sends a call on the node's connection and returns the new attempt, or null if the request was not sent and never
-     * will be.
-     */
-    Call.@Nullable Attempt send(NodeLink node, Call call, long timeLeftMs) {
+    /** Sends a request and returns its correlation id, or {@link #NOT_SENT} if it was not sent and never will be. */
+    long send(NodeLink node, Request request, long timeLeftMs) {
         long correlationId = node.nextCorrelationId++;
-        if (!node.link.send(new Frame.Ask(correlationId, timeLeftMs, call.request))) {
-            return null;
-        }
-        Call.Attempt attempt = new Call.Attempt(call, node, correlationId, transport.nowMs());
-        node.addAttempt(attempt);
-        return attempt;
+        return node.link.send(new Frame.Ask(correlationId, timeLeftMs, request)) ? correlationId : NOT_SENT;
     }
 
-    /**
-     * Starts a {@link ConnectionProbe} of a silent node's connection, unless one is running or has run recently.
-     *
-     * @param scheduleCheck makes the caller run {@link #checkProbe} no later than the given time
-     */
-    void startProbe(NodeLink node, long nowMs, LongConsumer scheduleCheck) {
+    /** Avoids a silent node for a while, and starts a {@link ConnectionProbe} unless one is running or ran recently. */
+    void markUnresponsive(NodeLink node, long nowMs) {
+        node.suspectUntilMs = nowMs + 2 * config.failoverTimeoutMs();
         if (node.state != NodeLink.State.OPEN || node.probe != null || nowMs < node.nextProbeMs) {
             return;
         }
         String address = node.dialedAddress;
         ConnectionProbe probe = new ConnectionProbe(
-                transport, config.failoverTimeoutMs(), scheduleCheck, address, ip -> createHello(address, ip));
+                transport,
+                config.failoverTimeoutMs(),
+                scheduler::checkNoLaterThan,
+                address,
+                ip -> createHello(address, ip));
         node.probe = probe.start(node.link) ? probe : null;
     }
 
     /** Advances the node's probe, if it has one, and closes the connection if the probe shows that it has failed. */
-    void checkProbe(NodeLink node, long nowMs) {
+    void checkProbe(NodeLink node, boolean hasPendingLargeWrites, long nowMs) {
         if (node.probe == null) {
             return;
         }
-        if (node.hasPendingLargeWrites()) {
+        if (hasPendingLargeWrites) {
             // The probe's request may be waiting behind a write that is still being sent, or that waits for memory.
             node.stopProbe();
             return;
@@ -414,6 +425,16 @@ final class ConnectionManager {
             onDisconnected(node, Transport.Closed.LOST, "did not respond");
         } else if (outcome == ConnectionProbe.Outcome.NODE_SILENT) {
             node.stopProbe();
+        }
+    }
+
+    /** Closes a connection whose handshake has timed out, or requests a check for the time when it will. */
+    void checkHandshake(NodeLink node, long nowMs) {
+        long untilMs = node.connectStartedMs + config.requestTimeoutMs();
+        if (untilMs <= nowMs) {
+            closeUnresponsiveConnection(node, node.describeSilence("did not respond to the handshake"));
+        } else {
+            scheduler.checkNoLaterThan(untilMs);
         }
     }
 
@@ -465,7 +486,7 @@ final class ConnectionManager {
             detectPortForwarding(node.dialedAddress, hello.nodeId(), hello.map());
             updateShardMap(hello.map());
         }
-        config.events().onNodeResponded(node);
+        health.onNodeResponded(node);
         listener.onConnected(node);
     }
 
@@ -536,14 +557,8 @@ final class ConnectionManager {
         node.lastResponseMs = transport.nowMs();
         node.suspectUntilMs = Long.MIN_VALUE;
         node.problem = null;
-        config.events().onNodeResponded(node);
-        Call.Attempt attempt = node.removeAttempt(correlationId);
-        if (attempt != null) {
-            if (attempt.call.largeBytes > 0) {
-                node.largeWriteLatency.record(attempt.sentMs, node.lastResponseMs);
-            }
-            listener.onResponse(attempt, response);
-        }
+        health.onNodeResponded(node);
+        listener.onResponse(node, correlationId, response);
     }
 
     private void onDisconnected(NodeLink node, Transport.Closed kind, String reason) {
@@ -555,20 +570,14 @@ final class ConnectionManager {
         node.lastFailureMs = transport.nowMs();
         node.problem = reason;
         node.problemKind = kind;
-        config.events().onConnectionFailed(node, this);
+        health.onConnectionFailed(node, this);
         if (kind != Transport.Closed.SILENT) {
             // Clear the node's unresponsive mark: it applied to the old connection, and a new one may work immediately.
             node.suspectUntilMs = Long.MIN_VALUE;
         }
-        List<Call> unsentCalls = new ArrayList<>(node.unsentCalls);
-        List<Call.Attempt> pendingAttempts = new ArrayList<>(node.pendingAttempts.values());
-        unsentCalls.addAll(node.waitingLargeWrites);
-        node.unsentCalls.clear();
-        node.waitingLargeWrites.clear();
-        node.clearAttempts();
         if (wasConnecting) {
             connectInsteadOfAlias(node);
         }
-        listener.onDisconnected(node, unsentCalls, pendingAttempts);
+        listener.onDisconnected(node);
     }
 }

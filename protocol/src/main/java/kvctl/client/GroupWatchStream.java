@@ -71,8 +71,7 @@ final class GroupWatchStream {
 
     /** Adds a shard. The caller adds the targets of its subscriptions. */
     void addFeed(ShardFeed feed) {
-        feed.state = ShardFeed.State.STREAMING;
-        feed.stream = this;
+        feed.transitionTo(ShardFeed.State.STREAMING, this);
         feeds.add(feed);
         unsentFeeds.add(feed);
         requestReport();

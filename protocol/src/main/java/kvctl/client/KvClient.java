@@ -570,9 +570,9 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
                             effectiveFailoverTimeoutMs(),
                             maxInFlight,
                             maxWaiting,
-                            giveUpWhenAllRefuse,
-                            events),
-                    SchedulingTransport.wrapIfNeeded(transport),
+                            giveUpWhenAllRefuse),
+                    transport,
+                    events,
                     zeroCopy));
         }
     }

@@ -57,7 +57,7 @@ public final class KvLock implements AutoCloseable {
     KvLock(KvClient client, byte[] key, long ttlMs, long maxWaitMs) {
         this.client = client;
         this.transport = client.calls.transport;
-        this.scheduler = SchedulingTransport.schedulerOf(transport);
+        this.scheduler = client.calls.dispatcher.scheduler;
         this.acquired = new ClientFuture<>(transport);
         this.lost = new ClientFuture<>(transport);
         // The copy of a failed future has a CompletionException, which is what callbacks receive.

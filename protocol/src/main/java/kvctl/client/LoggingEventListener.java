@@ -68,19 +68,19 @@ final class LoggingEventListener extends ClientEventListener {
     }
 
     @Override
-    void onNodeResponded(NodeLink node) {
+    public void onNodeResponded(NodeLink node) {
         if (!failedNodes.isEmpty() && failedNodes.removeAll(List.of(node.name, node.address))) {
             log(Level.INFO, "Node " + node.nameAndAddress() + " is reachable again.", null);
         }
     }
 
     @Override
-    void onConnectionFailed(NodeLink node, ConnectionManager connections) {
+    public void onConnectionFailed(NodeLink node, ConnectionManager connections) {
         reportNodeFailure(node, node.problem, connections);
     }
 
     @Override
-    void onUnresponsiveLeaderReplaced(NodeLink node, ConnectionManager connections) {
+    public void onUnresponsiveLeaderReplaced(NodeLink node, ConnectionManager connections) {
         reportNodeFailure(node, "did not respond and has been replaced", connections);
     }
 

@@ -13,7 +13,18 @@ import kvctl.protocol.ShardMap;
  * transport's event loop.
  */
 final class MetadataRefresher {
-    private final CallDispatcher dispatcher;
+    /** Runs the requests for the shard map. */
+    interface Requester {
+        /** Starts a call that the client issues itself. It is invisible to the user, and is never queued. */
+        void submitInternal(Call.Builder builder, BiConsumer<Result, Throwable> onComplete);
+
+        /** Returns a number that advances with every call, for spreading requests over nodes. */
+        int roundRobinIndex();
+
+        boolean isClosed();
+    }
+
+    private final Requester requester;
     private final ClientConfig config;
     private final ConnectionManager connections;
 
@@ -23,8 +34,8 @@ final class MetadataRefresher {
     private long lastMapRefreshMs = Long.MIN_VALUE / 2;
     private boolean refreshingMap;
 
-    MetadataRefresher(CallDispatcher dispatcher, ClientConfig config, ConnectionManager connections) {
-        this.dispatcher = dispatcher;
+    MetadataRefresher(Requester requester, ClientConfig config, ConnectionManager connections) {
+        this.requester = requester;
         this.config = config;
         this.connections = connections;
     }
@@ -53,6 +64,23 @@ final class MetadataRefresher {
     }
 
     /**
+     * Updates the cached leader after a node has reported that it does not lead a group, and returns true if the group
+     * has a new leader. The hint is ignored while the cached leader is healthy.
+     */
+    boolean applyLeaderHint(int groupId, NodeLink node, int hint, long nowMs) {
+        connections.invalidateCachedLeader(groupId, node);
+        // The leader hint may name a node of a different group, which the responding node believes to own the shard.
+        boolean hintIsMember = groupId == Call.NO_GROUP || connections.isNodeInGroup(groupId, hint);
+        if (hint != 0 && !hintIsMember) {
+            refreshShardMap(nowMs);
+        }
+        NodeLink hinted = hint == node.nodeId || !hintIsMember ? null : connections.linkById(hint);
+        return CallRouter.isNodeHealthy(hinted, nowMs)
+                && !CallRouter.isNodeHealthy(connections.linkById(connections.cachedLeaderId(groupId)), nowMs)
+                && connections.updateCachedLeader(groupId, hint);
+    }
+
+    /**
      * Asks another replica who leads a group whose presumed leader is silent. Sending large writes to the other
      * replicas, as is done with small requests, would add to the overload that may be the cause.
      *
@@ -66,13 +94,13 @@ final class MetadataRefresher {
         if (others.isEmpty() || !leaderLookups.add(groupId)) {
             return;
         }
-        requestMap(others.get(dispatcher.roundRobinIndex() % others.size()), (result, failure) -> {
+        requestMap(others.get(requester.roundRobinIndex() % others.size()), (result, failure) -> {
             leaderLookups.remove(groupId);
             ShardMap.Group reported = result == null
                     ? null
                     : ((Response.MapReply) result.response()).map().group(groupId);
             boolean isNewLeader = reported != null && reported.leaderId() != 0 && reported.leaderId() != silent.nodeId;
-            if (isNewLeader && !dispatcher.isClosed()) {
+            if (isNewLeader && !requester.isClosed()) {
                 connections.updateCachedLeader(groupId, reported.leaderId());
                 onNewLeader.run();
             }
@@ -84,6 +112,6 @@ final class MetadataRefresher {
         Call.Builder builder = new Call.Builder("map", tag -> new Request.GetMap());
         builder.timeoutMs = 2 * config.failoverTimeoutMs();
         builder.nodeId = nodeId;
-        dispatcher.submitInternal(builder, onComplete);
+        requester.submitInternal(builder, onComplete);
     }
 }

@@ -1,14 +1,11 @@
 package kvctl.client;
 
-import java.util.ArrayDeque;
-import java.util.LinkedHashMap;
-import java.util.Map;
 import kvctl.protocol.LatencyEstimate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The client's connection state for one node address: the node's identity, its health, and its pending requests.
- * Instances are owned by {@link ConnectionManager} and confined to the transport's event loop.
+ * The client's connection state for one node address: the node's identity and its health. Instances are owned by
+ * {@link ConnectionManager} and confined to the transport's event loop.
  */
 final class NodeLink {
     /** The state of the connection to a node. */
@@ -20,9 +17,6 @@ final class NodeLink {
         /** The handshake is complete, so requests can be sent. */
         OPEN
     }
-
-    /** Large writes wait in the client while this many bytes of them are unanswered. */
-    private static final int LARGE_WRITE_WINDOW_BYTES = 6 << 20;
 
     final String address;
 
@@ -50,15 +44,6 @@ final class NodeLink {
     long generation;
 
     long nextCorrelationId = 1;
-    final Map<Long, Call.Attempt> pendingAttempts = new LinkedHashMap<>();
-
-    /** The calls to send once the connection is open. */
-    final ArrayDeque<Call> unsentCalls = new ArrayDeque<>();
-
-    /** The large writes to send once earlier ones have been answered, oldest first. */
-    final ArrayDeque<Call> waitingLargeWrites = new ArrayDeque<>();
-
-    private long pendingLargeBytes;
 
     /** The time that the node has recently taken to answer a large write. */
     final LatencyEstimate largeWriteLatency = new LatencyEstimate();
@@ -96,35 +81,6 @@ final class NodeLink {
         return state == State.CONNECTING && link.isResolving()
                 ? "has a host name that was not resolved in time"
                 : otherwise;
-    }
-
-    void addAttempt(Call.Attempt attempt) {
-        pendingAttempts.put(attempt.correlationId, attempt);
-        pendingLargeBytes += attempt.call.largeBytes;
-    }
-
-    /** Removes and returns the pending attempt with this id, or returns null if there is none. */
-    Call.@Nullable Attempt removeAttempt(long correlationId) {
-        Call.Attempt attempt = pendingAttempts.remove(correlationId);
-        pendingLargeBytes -= attempt == null ? 0 : attempt.call.largeBytes;
-        return attempt;
-    }
-
-    void clearAttempts() {
-        pendingAttempts.clear();
-        pendingLargeBytes = 0;
-    }
-
-    /**
-     * Returns whether another large write may be sent. A write that waits in the client instead of in the socket does
-     * not delay small requests, and has certainly had no effect if its time runs out.
-     */
-    boolean hasCapacityForLargeWrite() {
-        return pendingLargeBytes < LARGE_WRITE_WINDOW_BYTES;
-    }
-
-    boolean hasPendingLargeWrites() {
-        return pendingLargeBytes > 0;
     }
 
     void stopProbe() {

@@ -20,7 +20,16 @@ final class ShardFeed {
         /** The shard is part of a {@link GroupWatchStream}. */
         STREAMING,
         /** The shard's nodes do not support streams, so each watch polls for itself. */
-        POLLING
+        POLLING;
+
+        /** The transition table. */
+        boolean canBecome(State next) {
+            return switch (next) {
+                case IDLE, LOCATING -> true;
+                case STREAMING -> this != STREAMING;
+                case POLLING -> this == STREAMING;
+            };
+        }
     }
 
     final int shardId;
@@ -61,12 +70,25 @@ final class ShardFeed {
         this.shardId = shardId;
     }
 
-    /** Makes the feed idle. No watch may be attached to it. */
+    /** Changes the state. A feed that becomes idle or polling forgets its position, so no watch may be attached. */
+    void transitionTo(State next, @Nullable GroupWatchStream newStream) {
+        if (!state.canBecome(next)) {
+            throw new IllegalStateException("a feed cannot go from " + state + " to " + next);
+        }
+        state = next;
+        stream = newStream;
+        if (next == State.IDLE || next == State.POLLING) {
+            version = Request.Watch.NOW;
+            outage = null;
+            joiners.clear();
+        }
+    }
+
     void reset() {
-        state = State.IDLE;
-        stream = null;
-        version = Request.Watch.NOW;
-        outage = null;
-        joiners.clear();
+        transitionTo(State.IDLE, null);
+    }
+
+    boolean isLocatingOrStreaming() {
+        return state == State.LOCATING || state == State.STREAMING;
     }
 }

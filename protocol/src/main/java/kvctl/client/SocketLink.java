@@ -257,7 +257,7 @@ final class SocketLink implements Transport.Link {
         try {
             parseFrames();
             if (!closed && helloAccepted && count > 0 && inSize > 0) {
-                listener.answered(ConnectionProbe.CORRELATION_ID, new Response.Ok());
+                listener.answered(0, new Response.Ok());
             }
         } catch (ProtocolException e) {
             closeAndNotify(Transport.Closed.LOST, "sent an invalid response: " + e.getMessage());

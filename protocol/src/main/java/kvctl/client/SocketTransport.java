@@ -48,9 +48,6 @@ final class SocketTransport implements Transport {
     private boolean stopping;
     private volatile boolean stopped;
 
-    /** Created on first use, because each class that is loaded slows a short-lived CLI command. */
-    private volatile @Nullable TaskScheduler scheduler;
-
     /**
      * Creates a socket transport.
      *
@@ -97,6 +94,19 @@ final class SocketTransport implements Transport {
      */
     void excludeHandshakeTimeFromClock(long startNs) {
         handshakeNs.addAndGet(System.nanoTime() - startNs);
+        if (wakeAtMs != Long.MAX_VALUE) {
+            wakeAtMs =
+                    nowMs(); // The scheduler must set the timer again, because the clock of its tasks has not stopped.
+        }
+    }
+
+    /** Returns monotonic time in milliseconds, which is {@link #handshakeMs} ahead of {@link #nowMs}. */
+    long elapsedMs() {
+        return System.nanoTime() / 1_000_000;
+    }
+
+    long handshakeMs() {
+        return handshakeNs.get() / 1_000_000;
     }
 
     @Override
@@ -173,17 +183,6 @@ final class SocketTransport implements Transport {
         stopping = true;
     }
 
-    /**
-     * Returns the scheduler of delayed tasks. Unlike {@link #nowMs}, its clock includes the time spent on TLS
-     * handshakes, because a lock's TTL continues to elapse during them.
-     */
-    synchronized TaskScheduler scheduler() {
-        if (scheduler == null) {
-            scheduler = new TaskScheduler(() -> System.nanoTime() / 1_000_000, () -> {});
-        }
-        return scheduler;
-    }
-
     /** Returns {@code HOST:PID} for this process. */
     String describeProcess() {
         return LocalProcess.HOST_AND_PID;
@@ -230,9 +229,6 @@ final class SocketTransport implements Transport {
         while ((task = tasks.poll()) != null) {
             task.run();
         }
-        if (scheduler != null) {
-            scheduler.stop();
-        }
         for (SelectionKey key : selector.keys()) {
             ((SocketLink) key.attachment()).close();
         }
@@ -250,10 +246,7 @@ final class SocketTransport implements Transport {
             // Return without blocking: a thread that is blocked in the selector would keep the process from exiting.
             return;
         }
-        long waitMs = millisUntil(wakeAtMs, nowMs());
-        if (scheduler != null) {
-            waitMs = Math.min(waitMs, millisUntil(scheduler.nextDueMs(), scheduler.nowMs()));
-        }
+        long waitMs = wakeAtMs == Long.MAX_VALUE ? Long.MAX_VALUE : Math.max(0, wakeAtMs - nowMs());
         selecting.set(true);
         if (!tasks.isEmpty() || !linksToFlush.isEmpty() || waitMs == 0) {
             selector.selectNow();
@@ -269,13 +262,6 @@ final class SocketTransport implements Transport {
             wakeAtMs = Long.MAX_VALUE;
             timerCallback.run();
         }
-        if (scheduler != null) {
-            scheduler.runDueTasks();
-        }
-    }
-
-    private static long millisUntil(long atMs, long nowMs) {
-        return atMs == Long.MAX_VALUE ? Long.MAX_VALUE : Math.max(0, atMs - nowMs);
     }
 
     private void runTasks() {

@@ -74,7 +74,7 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
         String problem = needsKey ? Limits.validateKey(watched) : null;
         if (problem != null) {
             cursor.terminate(KvException.notAppliedError(KvException.Code.BAD_REQUEST, problem));
-        } else if (!client.calls.executeOnWatches(watches -> watches.add(cursor))) {
+        } else if (!WatchMultiplexer.execute(client.calls, watches -> watches.add(cursor))) {
             cursor.terminate(ClientErrors.watchClientClosedError());
         }
         return this;

@@ -1,5 +1,7 @@
 package kvctl.client;
 
+import static kvctl.client.ClientErrors.require;
+
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -25,6 +27,21 @@ import org.jspecify.annotations.Nullable;
 final class WatchCursor {
     private static final int EVENT_OVERHEAD_BYTES = 64;
 
+    /** The state of a cursor in one shard. */
+    enum State {
+        /** The watch waits to join the shard's feed, reads the shard's history for itself, or has ended. */
+        DETACHED,
+        /** The watch receives the events of the shard's feed, and shares its version. */
+        ATTACHED,
+        /** The watch receives nothing from the shard until its reader has made space in the buffer. */
+        POSTPONED;
+
+        /** The transition table. */
+        boolean canBecome(State next) {
+            return (this == DETACHED) != (next == DETACHED);
+        }
+    }
+
     /** The events that one transaction produced in a shard. They all have the same version. */
     record Batch(int shardId, List<KeyEvent> events) {}
 
@@ -43,13 +60,13 @@ final class WatchCursor {
     private final ArrayDeque<BufferedEvents> buffer = new ArrayDeque<>(1);
     private final ArrayDeque<ShardFeed> postponed = new ArrayDeque<>(0);
 
-    /** The watched shards, which are either one or all. The array and the bit sets below have the same indexes. */
+    /** The watched shards, which are either one or all. The arrays and the bit sets below have the same indexes. */
     private List<ShardFeed> feeds = List.of();
 
     /** The versions up to which events have been received. An attached shard may be further, as its feed says. */
     private long[] versions = {};
 
-    private final BitSet attached = new BitSet();
+    private State[] states = {};
 
     /** The shards whose streams are known to include this watch's target. */
     private final BitSet registered = new BitSet();
@@ -95,6 +112,8 @@ final class WatchCursor {
         try {
             versions = parsePosition(startPosition, watched.size());
             feeds = watched;
+            states = new State[feeds.size()];
+            Arrays.fill(states, State.DETACHED);
             starting.set(0, feeds.size());
         } catch (KvException invalid) {
             terminate(invalid);
@@ -130,6 +149,22 @@ final class WatchCursor {
         return shardId - feeds.get(0).shardId;
     }
 
+    private void transitionTo(State next, ShardFeed feed) {
+        int index = indexOf(feed.shardId);
+        if (!states[index].canBecome(next)) {
+            throw new IllegalStateException("a cursor cannot go from " + states[index] + " to " + next);
+        }
+        states[index] = next;
+    }
+
+    synchronized void checkInvariants() {
+        for (int i = 0; i < states.length; i++) {
+            boolean mayBeAttached = registered.get(i) && feeds.get(i).isLocatingOrStreaming() && !isTerminated();
+            require(states[i] != State.ATTACHED || mayBeAttached, "an attached watch is open and has a live feed");
+            require((states[i] == State.POSTPONED) == postponed.contains(feeds.get(i)), "a postponed shard is queued");
+        }
+    }
+
     boolean isEstablished() {
         return established.isDone() && !established.isCompletedExceptionally();
     }
@@ -145,7 +180,7 @@ final class WatchCursor {
 
     synchronized long receivedVersion(ShardFeed feed) {
         int index = indexOf(feed.shardId);
-        return attached.get(index) ? Math.max(versions[index], feed.version) : versions[index];
+        return states[index] == State.ATTACHED ? Math.max(versions[index], feed.version) : versions[index];
     }
 
     synchronized boolean isRegistered(ShardFeed feed) {
@@ -171,7 +206,7 @@ final class WatchCursor {
         if (versions[index] < feed.version || isTerminated()) {
             return false;
         }
-        attached.set(index);
+        transitionTo(State.ATTACHED, feed);
         onShardResponded(index);
         return true;
     }
@@ -179,20 +214,23 @@ final class WatchCursor {
     /** Detaches the watch from the feed at the feed's version. Returns false if it was not attached. */
     synchronized boolean tryDetach(ShardFeed feed) {
         int index = indexOf(feed.shardId);
-        boolean wasAttached = attached.get(index);
+        boolean wasAttached = states[index] == State.ATTACHED;
         versions[index] = receivedVersion(feed);
-        attached.clear(index);
+        if (wasAttached) {
+            transitionTo(State.DETACHED, feed);
+        }
         return wasAttached;
     }
 
     /** Receives the watch's events from the feed's current version up to {@code upToVersion}, if it is attached. */
     synchronized void onStreamEvents(ShardFeed feed, List<KeyEvent> events, long upToVersion) {
         int index = indexOf(feed.shardId);
-        if (!attached.get(index)) {
+        if (states[index] != State.ATTACHED) {
             return;
         }
         if (isBufferFull()) {
             tryDetach(feed);
+            transitionTo(State.POSTPONED, feed);
             postponed.add(feed);
         } else {
             accept(feed, events, upToVersion);
@@ -211,6 +249,7 @@ final class WatchCursor {
         }
         boolean isPostponed = !events.isEmpty() && isBufferFull();
         if (isPostponed) {
+            transitionTo(State.POSTPONED, feed);
             postponed.add(feed);
         }
         endResumption(feed);
@@ -269,8 +308,9 @@ final class WatchCursor {
     private void resumePostponedShard() {
         if (resumed == null && !postponed.isEmpty() && !isBufferFull()) {
             ShardFeed feed = postponed.remove();
+            transitionTo(State.DETACHED, feed);
             resumed = feed;
-            calls.executeOnWatches(watches -> watches.resume(this, feed));
+            WatchMultiplexer.execute(calls, watches -> watches.resume(this, feed));
         }
     }
 
@@ -279,7 +319,7 @@ final class WatchCursor {
         if (terminalError == null) {
             terminalError = cause;
             feeds.forEach(this::tryDetach);
-            calls.executeOnWatches(watches -> watches.remove(this));
+            WatchMultiplexer.execute(calls, watches -> watches.remove(this));
         }
         established.completeExceptionally(terminalError);
         onChange.run();

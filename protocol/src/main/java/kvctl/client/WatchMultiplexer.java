@@ -1,5 +1,7 @@
 package kvctl.client;
 
+import static kvctl.client.ClientErrors.require;
+
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -9,6 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.protocol.KeyEvent;
@@ -28,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * it is behind. A watch that is behind holds only its position, and the {@link WatchPoller} reads the shard's history for
  * it until it can be attached.
  */
-final class WatchMultiplexer {
+final class WatchMultiplexer implements CallDispatcher.Extension {
     /** How long the watches of a shard poll nodes of an older release before a stream is tried again. */
     private static final long STREAM_RETRY_INTERVAL_MS = 10_000;
 
@@ -47,11 +50,33 @@ final class WatchMultiplexer {
     /** The timeout of the requests that the watches share, which is that of the newest watch. */
     private long timeoutMs;
 
-    WatchMultiplexer(CallDispatcher dispatcher, Transport transport, ClientConfig config) {
+    private WatchMultiplexer(CallDispatcher dispatcher) {
         this.dispatcher = dispatcher;
-        this.transport = transport;
-        this.minWaitMs = Math.max(1, config.failoverTimeoutMs() / 2);
+        this.transport = dispatcher.transport;
+        this.minWaitMs = Math.max(1, dispatcher.config.failoverTimeoutMs() / 2);
         this.poller = new WatchPoller(this, transport, minWaitMs);
+    }
+
+    /** Queues a task for a client's multiplexer on the event loop. Returns false if the client has been closed. */
+    static boolean execute(CallSubmitter calls, Consumer<WatchMultiplexer> task) {
+        return calls.transport.execute(() -> {
+            if (calls.dispatcher.extension == null) {
+                calls.dispatcher.extension = new WatchMultiplexer(calls.dispatcher);
+            }
+            task.accept((WatchMultiplexer) calls.dispatcher.extension);
+        });
+    }
+
+    @Override
+    public void checkInvariants() {
+        for (ShardFeed feed : feeds) {
+            require(
+                    (feed.state == ShardFeed.State.STREAMING) == (feed.stream != null),
+                    "a streaming feed has a stream");
+            require(feed.joiners.isEmpty() || feed.isLocatingOrStreaming(), "a joining watch will get a report");
+            require(feed.catchUpQueue.isEmpty() || feed.catchUpsInFlight > 0, "a queued catch-up will get its turn");
+        }
+        subscriptions.values().forEach(subscription -> subscription.cursors.forEach(WatchCursor::checkInvariants));
     }
 
     ShardFeed feed(int shardId) {
@@ -169,8 +194,8 @@ final class WatchMultiplexer {
         failAndRemove(cursorsOf(feed), failure);
     }
 
-    /** Fails the watches whose view has been closed, or all of them if the client has been closed. */
-    void failWatchesOfClosedViews(KvException failure) {
+    @Override
+    public void onClosed(KvException failure) {
         List<WatchCursor> all = new ArrayList<>(awaitingMap);
         subscriptions.values().forEach(subscription -> all.addAll(subscription.cursors));
         all.removeIf(cursor -> !dispatcher.isClosed() && !cursor.calls.isViewClosed());
@@ -253,7 +278,7 @@ final class WatchMultiplexer {
             feed.reset();
             return;
         }
-        feed.state = ShardFeed.State.LOCATING;
+        feed.transitionTo(ShardFeed.State.LOCATING, null);
         Request request = new Request.Watch(feed.shardId, KeyEvent.Scope.PREFIX, new byte[0], Request.Watch.NOW, 0);
         Call.Builder builder = new Call.Builder("watch", tag -> request);
         builder.shardId = feed.shardId;
@@ -295,8 +320,7 @@ final class WatchMultiplexer {
     private void startPolling(ShardFeed feed) {
         List<WatchCursor> cursors = detachAll(feed);
         cursors.addAll(feed.joiners);
-        feed.reset();
-        feed.state = ShardFeed.State.POLLING;
+        feed.transitionTo(ShardFeed.State.POLLING, null);
         feed.pollingUntilMs = transport.nowMs() + STREAM_RETRY_INTERVAL_MS;
         cursors.forEach(cursor -> advance(cursor, feed));
     }
@@ -308,7 +332,7 @@ final class WatchMultiplexer {
                 builder,
                 (result, thrown) -> transport.execute(() -> {
                     if (!dispatcher.isClosed()) {
-                        onComplete.accept(result, thrown == null ? null : KvClient.failure(thrown));
+                        onComplete.accept(result, thrown == null ? null : ClientErrors.unwrapKvException(thrown));
                     }
                 }));
     }

@@ -99,7 +99,7 @@ final class WatchPoller {
     }
 
     private void whenComplete(CompletableFuture<Result> call, BiConsumer<Result, @Nullable KvException> handler) {
-        call.whenComplete((result, thrown) ->
-                transport.execute(() -> handler.accept(result, thrown == null ? null : KvClient.failure(thrown))));
+        call.whenComplete((result, thrown) -> transport.execute(
+                () -> handler.accept(result, thrown == null ? null : ClientErrors.unwrapKvException(thrown))));
     }
 }

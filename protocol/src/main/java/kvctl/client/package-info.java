@@ -1,7 +1,15 @@
 /**
- * The Java client for a kvctl cluster. It routes each request to the leader of the Raft group that owns the key,
- * retries idempotently, and reports the outcome of a timed-out write as unknown.
- * Start with {@link kvctl.client.KvClient}.
+ * The Java client for a kvctl cluster. Most applications need only these ten types:
+ *
+ * <ul>
+ *   <li>{@link KvClient} connects, reads and writes. Start here. {@link KvClient.Builder} sets its timeouts and limits.
+ *   <li>{@link Result} is a response, and {@link KvException} a failure, which says whether a write may have been
+ *       applied. If so, its {@link RequestId} retries the write without applying it twice.
+ *   <li>{@link Scan} iterates over keys, {@link Watch} follows their changes, and {@link KvLock} is a distributed lock.
+ *   <li>{@link Reads} selects a weaker consistency level, and {@link Credentials} holds the token and certificates.
+ * </ul>
+ *
+ * <p>{@link AdminClient} administers a cluster. The other public types serve kvctl's own tools and older programs.
  */
 // Short-lived CLI commands use this package, so it must not load libraries that slow down JVM startup.
 package kvctl.client;

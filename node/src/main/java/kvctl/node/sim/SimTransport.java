@@ -7,6 +7,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import kvctl.client.Transport;
+import kvctl.net.InvariantMonitor;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.fault.FaultRegistry;
 import kvctl.node.fault.SimFaultInjector;
@@ -25,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * connection stay in order. As with TCP, a lost frame breaks the connection, and the client notices that only after a
  * delay.
  */
-final class SimTransport implements Transport, WatchBufferLimit {
+final class SimTransport implements Transport, WatchBufferLimit, InvariantMonitor {
     private static final long EPOCH_MS = 1_700_000_000_000L;
     private static final int FRAME_BYTES = 100;
     private static final long MEAN_LOSS_DETECTION_US = 300_000;
@@ -42,6 +43,7 @@ final class SimTransport implements Transport, WatchBufferLimit {
     private int maxProtocolVersion = Hello.VERSION;
     private double fullProbability;
     private Runnable wake;
+    private Runnable invariantCheck = () -> {};
     private long wakeAtMs = Long.MAX_VALUE;
     private boolean inCallback;
     private boolean stopped;
@@ -93,6 +95,11 @@ final class SimTransport implements Transport, WatchBufferLimit {
     }
 
     @Override
+    public void setInvariantCheck(Runnable check) {
+        invariantCheck = check;
+    }
+
+    @Override
     public long nowMs() {
         return simulation.nowUs() / 1000;
     }
@@ -125,6 +132,7 @@ final class SimTransport implements Transport, WatchBufferLimit {
         inCallback = true;
         try {
             callback.run();
+            invariantCheck.run();
         } catch (IllegalStateException | IllegalArgumentException | NullPointerException e) {
             throw new RuleViolationException(ClusterRule.NODE_INVARIANT, "client " + clientId + ": " + e, e);
         } finally {
