@@ -82,6 +82,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         this.nextRoundRobinIndex = transport.random().nextInt(1 << 16);
     }
 
+    /** Returns the latest shard map, or null if none has been received. May be called from any thread. */
     @Nullable
     ShardMap shardMap() {
         return connections.shardMap();
@@ -323,7 +324,10 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         connections.advanceSessionWatermark(call.request, result);
         int groupId = result.groupId() == Result.NO_GROUP ? attempt.groupId : result.groupId();
         if (response instanceof Response.MapReply reply) {
-            result = call.toResult(connections.updateShardMap(reply), attempt.node);
+            connections.updateShardMap(reply.map());
+            if (shardMap().revision() > reply.map().revision()) { // The node lags behind this client.
+                result = call.toResult(new Response.MapReply(shardMap()), attempt.node);
+            }
         } else if (groupId != Call.NO_GROUP && !result.isStale() && !call.allowsAnyReplica()) {
             connections.updateCachedLeader(groupId, attempt.node.nodeId);
         }

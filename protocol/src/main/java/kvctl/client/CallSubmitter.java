@@ -16,7 +16,6 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
-import kvctl.protocol.ShardMap;
 import kvctl.protocol.Txn;
 import org.jspecify.annotations.Nullable;
 
@@ -210,12 +209,6 @@ final class CallSubmitter {
             Thread.currentThread().interrupt();
             throw ClientErrors.interruptedError();
         }
-    }
-
-    /** Returns the latest shard map that the client has received, or null if it has received none. */
-    @Nullable
-    ShardMap cachedShardMap() {
-        return dispatcher.shardMap();
     }
 
     int pendingCallCount() {

@@ -2,22 +2,7 @@ package kvctl.client;
 
 import java.util.List;
 
-/**
- * The immutable configuration of a {@link KvClient}.
- *
- * @param endpoints the {@code host:port} addresses of some or all nodes; the client discovers the others
- * @param clusterId the id of the only cluster to accept, or empty to accept the first cluster that responds
- * @param name the name by which the client identifies itself to nodes
- * @param credentials the credentials that the client presents to every node
- * @param colocatedNodeId the id of the node that the client is treated as co-located with for fault injection, or 0 for
- *     none
- * @param requestTimeoutMs how long to wait for a response before a request fails
- * @param failoverTimeoutMs how long to wait for an unresponsive replica before trying another one
- * @param maxInFlight the maximum number of requests in flight; further requests are queued in the client
- * @param maxWaiting the maximum number of requests that are in flight or queued; further requests fail with BUSY
- * @param giveUpWhenAllRefuse whether to fail immediately, instead of at the deadline, if every endpoint refuses the
- *     connection
- */
+/** The immutable configuration of a client. {@link KvClient.Builder} describes each setting. */
 record ClientConfig(
         List<String> endpoints,
         String clusterId,

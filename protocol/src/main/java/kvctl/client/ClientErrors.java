@@ -48,9 +48,13 @@ final class ClientErrors {
         }
     }
 
+    private static KvException unknownOutcomeError(String message, @Nullable String hint, @Nullable RequestId id) {
+        return new KvException(KvException.Code.UNKNOWN, KvException.Outcome.UNKNOWN, message, hint, id);
+    }
+
     static KvException interruptedError() {
         String message = "Interrupted while waiting for a response; a write may still be applied.";
-        return new KvException(KvException.Code.UNKNOWN, KvException.Outcome.UNKNOWN, message, null, null);
+        return unknownOutcomeError(message, null, null);
     }
 
     static KvException createCallError(Call call, KvException.Code code, String message) {
@@ -73,7 +77,7 @@ final class ClientErrors {
         KvException.Code code = errorCodeOf(refused.code());
         if (call.outcome.rulesOutAllAttempts(refused.code(), call.isWrite && !call.targetsExternalProgram)) {
             String hint = code == KvException.Code.FORBIDDEN ? credentialsHint(refused.message()) : null;
-            return new KvException(code, KvException.Outcome.NOT_APPLIED, refused.message(), hint, null);
+            return KvException.notAppliedError(code, refused.message(), hint);
         }
         boolean isClusterWide = code == KvException.Code.BAD_REQUEST || code == KvException.Code.CONFLICT;
         return createCallError(call, code, isClusterWide ? refused.message() : node.name + ": " + refused.message());
@@ -96,12 +100,7 @@ final class ClientErrors {
         String detail = call.outcome.hasCallerRequestId()
                 ? " can't be retried, because the nodes no longer know its request id; it may have been" + " applied."
                 : " was sent again after its session had expired; it may have been applied.";
-        return new KvException(
-                KvException.Code.UNKNOWN,
-                KvException.Outcome.UNKNOWN,
-                describeCall(call) + detail,
-                commandToCheckWriteOutcome(call),
-                null);
+        return unknownOutcomeError(describeCall(call) + detail, commandToCheckWriteOutcome(call), null);
     }
 
     static KvException clientClosedError(Call call) {
@@ -192,14 +191,12 @@ final class ClientErrors {
         // The rejection is prefixed with the node's name. Remove the duplicate if the node's own message also starts
         // with that name.
         String rejection = stripFinalPeriod(call.lastRejection).replaceFirst("^(\\S+): \\1 ", "$1 ");
-        return new KvException(
+        return KvException.notAppliedError(
                 errorCodeOf(call.lastRejectionCode),
-                KvException.Outcome.NOT_APPLIED,
                 prefix + rejection + ". " + formatWaitTime(call, nowMs),
                 call.isPinnedToNode()
                         ? "another node may respond: leave out --from"
-                        : "allow older data with --read stale:TIME, or leave out --read",
-                null);
+                        : "allow older data with --read stale:TIME, or leave out --read");
     }
 
     /**
@@ -212,13 +209,11 @@ final class ClientErrors {
                     KvException.Code.BAD_REQUEST, describeShardOrGroup(call) + " no longer exists.");
         }
         boolean hasNoGroups = connections.shardMap().dataGroups().isEmpty();
-        return new KvException(
+        return KvException.notAppliedError(
                 KvException.Code.NO_LEADER,
-                KvException.Outcome.NOT_APPLIED,
                 describeShardOrGroup(call) + " belongs to no group" + (hasNoGroups ? ": there are no groups yet" : "")
                         + ". " + formatWaitTime(call, nowMs),
-                hasNoGroups ? "kvctl join GROUP NODE..." : "kvctl shards",
-                null);
+                hasNoGroups ? "kvctl join GROUP NODE..." : "kvctl shards");
     }
 
     /**
@@ -233,19 +228,15 @@ final class ClientErrors {
         String detail = isMigrating
                 ? " is moving " + (owned ? "from " + owner.name() + " " : "") + "to " + target.name()
                 : " is not served by " + (owned ? owner.name() : "any group");
-        return new KvException(
+        return KvException.notAppliedError(
                 KvException.Code.NO_LEADER,
-                KvException.Outcome.NOT_APPLIED,
                 describeShardOrGroup(call) + detail + " (last response: " + call.lastRejection + "). "
                         + formatWaitTime(call, nowMs),
-                isMigrating ? "kvctl migrations" : "kvctl shards",
-                null);
+                isMigrating ? "kvctl migrations" : "kvctl shards");
     }
 
     private static KvException configChangeOutcomeUnknownError(Call call, String message) {
-        return new KvException(
-                KvException.Code.UNKNOWN,
-                KvException.Outcome.UNKNOWN,
+        return unknownOutcomeError(
                 message + "; it may still take effect.",
                 call.operationName.equals("migrate") ? "kvctl migrations" : "kvctl query",
                 null);
@@ -266,17 +257,10 @@ final class ClientErrors {
             throw new IllegalStateException("in-doubt write has no tag");
         }
         if (call.targetsExternalProgram) {
-            return new KvException(
-                    KvException.Code.UNKNOWN,
-                    KvException.Outcome.UNKNOWN,
-                    message + ".",
-                    commandToCheckWriteOutcome(call),
-                    null);
+            return unknownOutcomeError(message + ".", commandToCheckWriteOutcome(call), null);
         }
         RequestId id = RequestId.fromProtocolTag(call.tag);
-        return new KvException(
-                KvException.Code.UNKNOWN,
-                KvException.Outcome.UNKNOWN,
+        return unknownOutcomeError(
                 message + " (request " + id + ").",
                 "repeat with --request-id " + id + " (it takes effect at most once), or check: "
                         + commandToCheckWriteOutcome(call),
@@ -319,12 +303,10 @@ final class ClientErrors {
                 ? stripFinalPeriod(node.problem)
                 : node.describeSilence("did not respond within " + formatSeconds(nowMs - call.startedMs));
         KvException.Code code = errorCodeOf(node);
-        return new KvException(
+        return KvException.notAppliedError(
                 code,
-                KvException.Outcome.NOT_APPLIED,
                 node.nameAndAddress() + " " + detail + ".",
-                code == KvException.Code.FORBIDDEN ? credentialsHint(detail) : null,
-                null);
+                code == KvException.Code.FORBIDDEN ? credentialsHint(detail) : null);
     }
 
     private static KvException groupUnavailableError(Call call, ConnectionManager connections, long nowMs) {

@@ -190,15 +190,6 @@ final class ConnectionManager {
     }
 
     /**
-     * Updates the cached shard map from a response, and returns a response with the newer of the two maps, because the
-     * responding node may lag behind this client.
-     */
-    Response.MapReply updateShardMap(Response.MapReply reply) {
-        updateShardMap(reply.map());
-        return map.revision() > reply.map().revision() ? new Response.MapReply(map) : reply;
-    }
-
-    /**
      * Adopts a shard map if it is newer than the cached one. In either case, its leader hints are used for groups whose
      * leader is unknown.
      */
@@ -401,11 +392,7 @@ final class ConnectionManager {
         }
         String address = node.dialedAddress;
         ConnectionProbe probe = new ConnectionProbe(
-                transport,
-                config.failoverTimeoutMs(),
-                scheduler::checkNoLaterThan,
-                address,
-                ip -> createHello(address, ip));
+                transport, config.failoverTimeoutMs(), scheduler, address, ip -> createHello(address, ip));
         node.probe = probe.start(node.link) ? probe : null;
     }
 

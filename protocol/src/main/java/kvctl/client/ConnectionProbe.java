@@ -1,7 +1,6 @@
 package kvctl.client;
 
 import java.util.function.Function;
-import java.util.function.LongConsumer;
 import kvctl.protocol.Frame;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
@@ -36,7 +35,7 @@ final class ConnectionProbe implements Transport.Listener {
     }
 
     private final Transport transport;
-    private final LongConsumer scheduleCheck;
+    private final TaskScheduler scheduler;
     private final String address;
     private final Function<@Nullable String, Hello> helloForIp;
 
@@ -52,18 +51,17 @@ final class ConnectionProbe implements Transport.Listener {
     /**
      * Creates a probe that sends nothing until {@link #start} is called.
      *
-     * @param scheduleCheck makes the owner call {@link #check} no later than the given time
      * @param address the address of the silent connection
      * @param helloForIp creates the hello for the resolved IP address, which is null if there was no lookup
      */
     ConnectionProbe(
             Transport transport,
             long failoverTimeoutMs,
-            LongConsumer scheduleCheck,
+            TaskScheduler scheduler,
             String address,
             Function<@Nullable String, Hello> helloForIp) {
         this.transport = transport;
-        this.scheduleCheck = scheduleCheck;
+        this.scheduler = scheduler;
         this.address = address;
         this.helloForIp = helloForIp;
         this.graceMs = Math.max(1, failoverTimeoutMs / 2);
@@ -130,6 +128,6 @@ final class ConnectionProbe implements Transport.Listener {
 
     private void checkAt(long atMs) {
         nextCheckMs = atMs;
-        scheduleCheck.accept(atMs);
+        scheduler.checkNoLaterThan(atMs);
     }
 }

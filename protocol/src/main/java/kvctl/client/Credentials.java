@@ -115,12 +115,10 @@ public final class Credentials {
     }
 
     private static KvException certificateError(String reason) {
-        return new KvException(
+        return KvException.notAppliedError(
                 KvException.Code.FORBIDDEN,
-                KvException.Outcome.NOT_APPLIED,
                 "TLS needs certificates: " + reason + ".",
-                "kvctl cluster certs creates missing files, and with --days 365 it renews certificates",
-                null);
+                "kvctl cluster certs creates missing files, and with --days 365 it renews certificates");
     }
 
     @Override

@@ -85,7 +85,11 @@ public final class KvException extends RuntimeException {
     }
 
     static KvException notAppliedError(Code code, String message) {
-        return new KvException(code, Outcome.NOT_APPLIED, message, null, null);
+        return notAppliedError(code, message, null);
+    }
+
+    static KvException notAppliedError(Code code, String message, @Nullable String hint) {
+        return new KvException(code, Outcome.NOT_APPLIED, message, hint, null);
     }
 
     /** Returns a copy of this exception with {@code reason} appended to its hint as an additional line. */

@@ -91,12 +91,10 @@ final class LockAcquisition {
         if (!read.done() || isOwnValue(read.value())) {
             writeKey(read.version());
         } else if (read.ttlMs() == 0) {
-            abort(new KvException(
+            abort(KvException.notAppliedError(
                     KvException.Code.BAD_REQUEST,
-                    KvException.Outcome.NOT_APPLIED,
                     "Key '" + ClientErrors.formatKey(key) + "' exists and has no TTL, so it cannot be used as a lock.",
-                    "choose another name, or delete the key if nothing uses it",
-                    null));
+                    "choose another name, or delete the key if nothing uses it"));
         } else {
             awaitRelease(read);
         }

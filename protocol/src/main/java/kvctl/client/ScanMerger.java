@@ -111,7 +111,7 @@ final class ScanMerger {
             return CompletableFuture.completedFuture(List.of());
         }
         if (cursors == null) {
-            ShardMap cached = client.calls.cachedShardMap();
+            ShardMap cached = client.calls.dispatcher.shardMap();
             if (cached == null) {
                 return ensureCursorsCreated().thenCompose(ignored -> nextRows());
             }

@@ -257,7 +257,7 @@ final class SocketLink implements Transport.Link {
         try {
             parseFrames();
             if (!closed && helloAccepted && count > 0 && inSize > 0) {
-                listener.answered(0, new Response.Ok());
+                listener.answered(0, new Response.Ok()); // The id 0 only shows that the connection works.
             }
         } catch (ProtocolException e) {
             closeAndNotify(Transport.Closed.LOST, "sent an invalid response: " + e.getMessage());

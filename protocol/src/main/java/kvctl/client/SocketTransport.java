@@ -48,11 +48,6 @@ final class SocketTransport implements Transport {
     private boolean stopping;
     private volatile boolean stopped;
 
-    /**
-     * Creates a socket transport.
-     *
-     * @param tls the source of TLS engines, or null for unencrypted connections
-     */
     SocketTransport(@Nullable TlsEngineFactory tls) {
         this(tls, null);
     }
@@ -60,6 +55,7 @@ final class SocketTransport implements Transport {
     /**
      * Creates a socket transport with its own resolver.
      *
+     * @param tls the source of TLS engines, or null for unencrypted connections
      * @param resolver resolves host names; null selects the system's resolver, which is loaded only if it is needed
      */
     SocketTransport(@Nullable TlsEngineFactory tls, @Nullable HostResolver resolver) {

@@ -310,7 +310,7 @@ final class WatchCursor {
             ShardFeed feed = postponed.remove();
             transitionTo(State.DETACHED, feed);
             resumed = feed;
-            WatchMultiplexer.execute(calls, watches -> watches.resume(this, feed));
+            WatchMultiplexer.execute(calls, watches -> watches.poller.catchUp(this, feed));
         }
     }
 

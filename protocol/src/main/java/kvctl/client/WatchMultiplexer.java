@@ -35,10 +35,10 @@ final class WatchMultiplexer implements CallDispatcher.Extension {
     /** How long the watches of a shard poll nodes of an older release before a stream is tried again. */
     private static final long STREAM_RETRY_INTERVAL_MS = 10_000;
 
+    final WatchPoller poller;
     private final CallDispatcher dispatcher;
     private final Transport transport;
     private final long minWaitMs;
-    private final WatchPoller poller;
     private final WatchIndex<WatchSubscription> subscriptions = new WatchIndex<>();
     private final Set<WatchSubscription> allShardSubscriptions = new LinkedHashSet<>();
     private final Map<Integer, GroupWatchStream> streams = new TreeMap<>();
@@ -167,11 +167,6 @@ final class WatchMultiplexer implements CallDispatcher.Extension {
         } else if (!cursor.tryAttach(feed)) {
             poller.catchUp(cursor, feed);
         }
-    }
-
-    /** Fetches the events that a watch has left in a shard's history because its buffer was full. */
-    void resume(WatchCursor cursor, ShardFeed feed) {
-        poller.catchUp(cursor, feed);
     }
 
     private void join(WatchCursor cursor, ShardFeed feed) {
