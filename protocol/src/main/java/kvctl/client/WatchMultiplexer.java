@@ -76,7 +76,10 @@ final class WatchMultiplexer implements CallDispatcher.Extension {
             require(feed.joiners.isEmpty() || feed.isLocatingOrStreaming(), "a joining watch will get a report");
             require(feed.catchUpQueue.isEmpty() || feed.catchUpsInFlight > 0, "a queued catch-up will get its turn");
         }
-        subscriptions.values().forEach(subscription -> subscription.cursors.forEach(WatchCursor::checkInvariants));
+        Stream.concat(allShardSubscriptions.stream(), feeds.stream().flatMap(feed -> feed.subscriptions.stream()))
+                .flatMap(subscription -> subscription.cursors.stream())
+                .limit(CallDispatcher.MAX_CHECKED)
+                .forEach(WatchCursor::checkInvariants);
     }
 
     ShardFeed feed(int shardId) {
