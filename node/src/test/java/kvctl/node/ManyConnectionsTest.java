@@ -125,10 +125,10 @@ class ManyConnectionsTest {
     private void assertChargeCoversHeap(ClientKind kind, int count) throws Exception {
         int warmUpCount = 20; // The first connections also load classes and fill buffer pools.
         open(kind, warmUpCount);
-        long heapBefore = liveHeapBytes();
+        long heapBefore = node.liveHeapBytes();
         long chargedBefore = chargedBytes();
         open(kind, count - warmUpCount);
-        long heap = (liveHeapBytes() - heapBefore) / (count - warmUpCount);
+        long heap = (node.liveHeapBytes() - heapBefore) / (count - warmUpCount);
         long charged = (chargedBytes() - chargedBefore) / (count - warmUpCount);
         System.out.printf("%s: %d bytes held, %d charged%n", kind, heap, charged);
         assertThat(heap).as("heap of one %s connection", kind).isBetween(charged / 3, charged);
@@ -172,16 +172,5 @@ class ManyConnectionsTest {
                         each.share().equals("connections") || each.share().equals("watches"))
                 .mapToLong(each -> each.usedBytes())
                 .sum();
-    }
-
-    /** Returns the size of the node's live objects, which the last line of a class histogram adds up. */
-    private long liveHeapBytes() throws IOException {
-        String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
-        Process process = new ProcessBuilder(jcmd, Long.toString(node.pid()), "GC.class_histogram")
-                .redirectErrorStream(true)
-                .start();
-        String histogram = new String(process.getInputStream().readAllBytes(), US_ASCII).strip();
-        assertThat(histogram).contains("\nTotal ");
-        return Long.parseLong(histogram.substring(histogram.lastIndexOf(' ') + 1));
     }
 }

@@ -1,5 +1,7 @@
 package kvctl.node;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
@@ -72,6 +74,17 @@ final class NodeProcess {
 
     long pid() {
         return process.pid();
+    }
+
+    /** Returns the size of the node's live objects, which the last line of a class histogram adds up. */
+    long liveHeapBytes() throws IOException {
+        String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
+        Process tool = new ProcessBuilder(jcmd, "-J-XX:TieredStopAtLevel=1", Long.toString(pid()), "GC.class_histogram")
+                .redirectErrorStream(true)
+                .start();
+        String histogram = new String(tool.getInputStream().readAllBytes(), US_ASCII).strip();
+        assertThat(histogram).contains("\nTotal ");
+        return Long.parseLong(histogram.substring(histogram.lastIndexOf(' ') + 1));
     }
 
     int awaitExit() throws IOException, InterruptedException {

@@ -58,7 +58,7 @@ public final class MemoryBudget {
         CACHES(9, 32),
 
         /** The log entries of all groups. */
-        RAFT_LOGS(16, 30),
+        RAFT_LOGS(16, 26),
 
         /** Requests in the native protocol, from the first byte of their body until their response. */
         REQUESTS(8, 16),
@@ -76,7 +76,7 @@ public final class MemoryBudget {
         PEER_OUTPUT(24, 36),
 
         /** Recent changes, from which watches are served. */
-        WATCH_HISTORY(5, 16),
+        WATCH_HISTORY(5, 12),
 
         /** The subscriptions of RESP clients, and the targets and positions of HTTP watches. */
         SUBSCRIPTIONS(1, 8),
@@ -85,7 +85,7 @@ public final class MemoryBudget {
         WATCHES(1, 20),
 
         /** The state of client connections, including TLS sessions and HTTP watches. */
-        CONNECTIONS(18, 42),
+        CONNECTIONS(7, 42),
 
         /** Input that client connections have read but cannot process yet. This share is in direct memory. */
         READ_BUFFERS(48, 84);

@@ -16,10 +16,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that the shares fit into every heap that a topology may name, and that the largest request fits into them. */
 class MemoryBudgetTest {
+    /** The heap that is left when every share is full. {@code HeapReserveTest} measures what a node needs of it. */
     private static final long MIN_RESERVE_BYTES = 28 << 20;
-
-    /** The part of the reserve that is left when connections and watches fill their shares too. */
-    private static final long MIN_RESERVE_WITH_CLIENTS_BYTES = 17 << 20;
 
     /** Direct memory for the reads in progress, for handshakes, and for the unused parts of the allocator's chunks. */
     private static final long MIN_DIRECT_RESERVE_BYTES = 10 << 20;
@@ -42,9 +40,7 @@ class MemoryBudgetTest {
                 .sum();
         long withoutSurvivorSpace = MemoryBudget.maxHeapBytes(heapBytes) * 14 / 15;
 
-        long clients = budget.limitBytes(Share.CONNECTIONS) + budget.limitBytes(Share.WATCHES);
-        assertThat(onHeap - clients + MIN_RESERVE_BYTES).isLessThanOrEqualTo(withoutSurvivorSpace);
-        assertThat(onHeap - budget.storageConfig().lendableBytes() + MIN_RESERVE_WITH_CLIENTS_BYTES)
+        assertThat(onHeap - budget.storageConfig().lendableBytes() + MIN_RESERVE_BYTES)
                 .isLessThanOrEqualTo(withoutSurvivorSpace);
         assertThat(direct + MIN_DIRECT_RESERVE_BYTES).isLessThanOrEqualTo(MemoryBudget.maxDirectBytes(heapBytes));
     }
