@@ -140,8 +140,8 @@ public final class AdminClient {
     }
 
     /**
-     * Requests that a group's leader transfer leadership to the replica on another node. If that node already leads
-     * the group, its leadership is pinned instead: balancing no longer moves it.
+     * Requests that a group's leader transfer leadership to the replica on another node. The node id 0 pins the current
+     * leader instead, so that balancing no longer moves it; releases that do not balance leaders reject that.
      */
     public CompletableFuture<Result> transferLeadershipAsync(int groupId, int toNodeId) {
         Request request = new Request.TransferLeadership(groupId, toNodeId);

@@ -83,7 +83,6 @@ final class ControllerState {
         table.put(KEY, ControllerRowCodec.toBytesWithChecksum(KEY, row));
     }
 
-    @Nullable
     Configuration latestConfiguration() {
         return latest;
     }

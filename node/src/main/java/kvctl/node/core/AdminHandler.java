@@ -203,7 +203,8 @@ final class AdminHandler {
         if (!raft.groupIds().contains(groupId)) {
             return groups.noReplicaRejection(groupId);
         }
-        if (!groups.latestMap().group(groupId).nodeIds().contains(transfer.toNodeId())) {
+        boolean isPin = transfer.toNodeId() == 0;
+        if (!isPin && !groups.latestMap().group(groupId).nodeIds().contains(transfer.toNodeId())) {
             return new Refused(
                     Code.BAD_REQUEST,
                     "Node %d has no replica of %s.".formatted(transfer.toNodeId(), leaders.groupName(groupId)),
@@ -212,7 +213,7 @@ final class AdminHandler {
         if (!leaders.isLeader(groupId)) {
             return leaders.notLeaderRejection(groupId);
         }
-        if (transfer.toNodeId() == self.id()) {
+        if (isPin) {
             leaders.pinLeadership(groupId);
         } else if (groups.isMemberResponsive(groupId, transfer.toNodeId())) {
             // Do not transfer leadership to an unresponsive node, because writes are blocked until the target has

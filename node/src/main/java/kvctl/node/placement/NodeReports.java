@@ -114,8 +114,9 @@ final class NodeReports {
         return isResponsive(nodeId) && nowMs >= nodes.get(nodeId).settledAtMs;
     }
 
+    /** Returns for how long a node has been silent, or 0 if a group lists it although it has not been added. */
     long silenceMs(int nodeId) {
-        return nowMs - nodes.get(nodeId).heardAtMs;
+        return nodes.containsKey(nodeId) ? nowMs - nodes.get(nodeId).heardAtMs : 0;
     }
 
     /** Returns the leader with the highest term for each group that a responsive node leads, by group id. */

@@ -197,6 +197,7 @@ public final class PlacementManager {
 
     private boolean canProgress(ShardMap.Group group, @Nullable Leader leader) {
         return leader != null
+                && group.nodeIds().stream().filter(reports::isResponsive).count() >= group.majority()
                 && group.nodeIds().stream()
                         .filter(id -> !leader.group().voterIds().contains(id))
                         .allMatch(id -> reports.isResponsive(id)

@@ -72,7 +72,7 @@ final class PlacementChecker {
         ShardMap before = cluster.shardMap();
         int pinnedId = before.dataGroups().get(0).groupId();
         int pinnedLeaderId = cluster.leaderId(pinnedId);
-        cluster.await(cluster.newClient().kv().admin().transferLeadershipAsync(pinnedId, pinnedLeaderId), TIMEOUT_MS);
+        cluster.await(cluster.newClient().kv().admin().transferLeadershipAsync(pinnedId, 0), TIMEOUT_MS);
 
         boolean hasSlowDisks = injectLastingFault();
         AvailabilityProbe probe = new AvailabilityProbe(cluster, flushStepMs + (hasSlowDisks ? SLOW_SYNC_MS : 0));

@@ -99,7 +99,7 @@ class PlacementScenarioTest {
     void nothingMovesOnOneHostUntilTheLeadersDiskIsSlow() {
         start("groups: 3", 3, id -> "");
         IntStream.rangeClosed(0, 3).forEach(groupId -> transfer(groupId, 1));
-        transfer(1, 1);
+        cluster.await(cluster.newClient().kv().admin().transferLeadershipAsync(1, 0), MINUTE_MS);
         cluster.runFor(20_000);
         assertThat(log).isEmpty();
 
@@ -179,6 +179,35 @@ class PlacementScenarioTest {
         SimAdmin.reconfigure(cluster, new Change.Spread(List.of()), MINUTE_MS);
 
         await("one leadership on each node", this::areLeadersEven);
+    }
+
+    @Test
+    void memberThatWasNeverAddedToTheClusterIsLeftAlone() {
+        start("groups: {g1: [n1, n2, n4]}\nreplace_after: 5s", 4, id -> "host: db" + id + ", added: " + (id == 4));
+
+        cluster.runFor(20_000);
+
+        assertThat(cluster.shardMap().number()).isEqualTo(1);
+    }
+
+    @Test
+    void changeWhoseNewMajorityIsLostDoesNotBlockReplacement() {
+        start("groups: {g1: [n1, n2, n4], g2: [n1, n2, n4]}\nreplace_after: 5s", 4, id -> "host: db" + id);
+        cluster.crashNode(4);
+
+        SimAdmin.reconfigure(cluster, new Change.Place(List.of(new Change.Placed("g1", List.of(1, 4)))), MINUTE_MS);
+
+        await("the replacement", () -> !hasReplicas(4));
+    }
+
+    @Test
+    void repeatedTransferDoesNotPinTheLeader() {
+        start("groups: 1", 3, id -> "host: db" + id);
+
+        transfer(1, 2);
+        transfer(1, 2);
+
+        assertThat(cluster.server(2).core().isLeadershipPinned(1)).isFalse();
     }
 
     /** Prints the figures for the manual's table on large clusters. */

@@ -16,7 +16,6 @@ import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
-import kvctl.cluster.view.ClusterView;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
@@ -142,17 +141,11 @@ public final class JoinGroupCommand implements Callable<Integer> {
     }
 
     /**
-     * Chooses the nodes of each group, and avoids those that are slow or not up. A group that exists keeps its nodes,
+     * Chooses the nodes of each group, and avoids those that are not up. A group that exists keeps its nodes,
      * so that the command can be repeated.
      */
     private List<Change.NewGroup> chooseNodes(ShardMap map, List<String> names) {
-        ClusterView view = shell.connection().fetchClusterView(map);
-        Map<Integer, Integer> ranks = new LinkedHashMap<>();
-        for (NodeDiagnosis node : shell.connection().diagnose(view).nodes()) {
-            if (node.condition() == NodeCondition.UP) {
-                ranks.put(node.nodeId(), view.node(node.nodeId()).status().hasSlowDisk() ? 1 : 0);
-            }
-        }
+        Diagnosis diagnosis = diagnose(map);
         NewGroupPlacer placer = new NewGroupPlacer(map);
         List<Change.NewGroup> groups = new ArrayList<>();
         for (String name : names) {
@@ -161,7 +154,8 @@ public final class JoinGroupCommand implements Callable<Integer> {
             }
             List<Integer> nodeIds = map.group(name) != null
                     ? map.group(name).nodeIds()
-                    : placer.placeGroup(id -> ranks.getOrDefault(id, 2));
+                    : placer.placeGroup(id ->
+                            diagnosis.node(id) != null && diagnosis.node(id).condition() == NodeCondition.UP ? 0 : 1);
             groups.add(new Change.NewGroup(name, nodeIds, weight));
         }
         return groups;

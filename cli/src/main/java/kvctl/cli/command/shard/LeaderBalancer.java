@@ -81,7 +81,6 @@ final class LeaderBalancer {
         }
     }
 
-    /** Requests a transfer only once, and only from the planned leader, because a request to the new one pins it. */
     private void transfer(Transfer transfer) {
         ClusterConnection connection = shell.connection();
         int groupId = transfer.groupId();

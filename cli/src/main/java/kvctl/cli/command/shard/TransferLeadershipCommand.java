@@ -4,6 +4,7 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -48,12 +49,21 @@ public final class TransferLeadershipCommand implements Callable<Integer> {
                     node + " does not lead " + groupName + " yet.",
                     "kvctl status shows the leader");
         }
-        // A request to the node that already leads pins its leadership for the current term.
-        shell.connection().sendAndAwait(client -> client.admin().transferLeadershipAsync(group.groupId(), nodeId));
+        pinLeader(group);
         try (RowWriter rows = shell.openConfirmationRowWriter(
                 "transfer", Column.ofText("group"), Column.ofText("from"), Column.ofText("to"))) {
             rows.writeRow(groupName, previousLeaderId == 0 ? null : map.nodeName(previousLeaderId), node);
         }
         return 0;
+    }
+
+    private void pinLeader(ShardMap.Group group) {
+        try {
+            shell.connection().sendAndAwait(client -> client.admin().transferLeadershipAsync(group.groupId(), 0));
+        } catch (KvException e) {
+            if (e.code() != KvException.Code.BAD_REQUEST) { // An older release has no pins, and moves no leaders.
+                throw e;
+            }
+        }
     }
 }
