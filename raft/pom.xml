@@ -19,13 +19,15 @@
         <artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution>
-            <!-- The test jar contains the runner of golden files, which node and cli also use. -->
+            <!-- The test jar contains the helpers for golden files and seeds, which node and cli also use. -->
             <goals>
               <goal>test-jar</goal>
             </goals>
             <configuration>
               <includes>
                 <include>kvctl/GoldenFiles*</include>
+                <include>kvctl/sim/SeedRange*</include>
+                <include>kvctl/sim/SeedResults*</include>
               </includes>
             </configuration>
           </execution>
