@@ -194,6 +194,7 @@ class PlacementScenarioTest {
     void changeWhoseNewMajorityIsLostDoesNotBlockReplacement() {
         start("groups: {g1: [n1, n2, n4], g2: [n1, n2, n4]}\nreplace_after: 5s", 4, id -> "host: db" + id);
         cluster.crashNode(4);
+        cluster.runFor(3_000);
 
         SimAdmin.reconfigure(cluster, new Change.Place(List.of(new Change.Placed("g1", List.of(1, 4)))), MINUTE_MS);
 
