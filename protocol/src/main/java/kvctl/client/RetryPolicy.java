@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * is confined to the transport's event loop.
  */
 final class RetryPolicy {
-    /** What the dispatcher does with a call. */
+    /** The action that the dispatcher takes for a call. */
     enum Action {
         /** Leaves the call as it is. */
         NONE,

@@ -183,7 +183,7 @@ final class PlacementAgent implements PlacementManager.Actions {
     }
 
     /**
-     * Finds the replicas that vote, and have applied all that their group had committed at the previous check. Unlike a
+     * Finds the replicas that vote, and have applied the entries that were committed at the previous check. Unlike a
      * limit on the lag, this test does not depend on the load.
      */
     private void checkProgress() {

@@ -23,7 +23,7 @@ final class ReplacementPlanner {
     private static final int STORAGE_OVERHEAD_FACTOR = 2;
 
     /**
-     * What to do about the silent nodes.
+     * The response to the silent nodes.
      *
      * @param change the change to propose, or null if there is none at present
      * @param reason the reason for the change or for waiting, which is empty if there is nothing to report

@@ -15,7 +15,7 @@ import kvctl.protocol.ShardMap;
  * This class is internal and immutable.
  */
 public final class FailureDomains {
-    /** What the nodes of a domain have in common. */
+    /** The property that the nodes of a domain share. */
     public enum Kind {
         ZONE,
         HOST,

@@ -211,7 +211,7 @@ class PlacementScenarioTest {
         assertThat(cluster.server(2).core().isLeadershipPinned(1)).isFalse();
     }
 
-    /** Prints the figures for the manual's table on large clusters. */
+    /** Prints the results for the manual's table on large clusters. */
     @Tag("slow")
     @ParameterizedTest
     @CsvSource({"10, 25", "100, 250"})
