@@ -16,6 +16,7 @@ import io.netty.handler.codec.http.LastHttpContent;
 import java.io.ByteArrayOutputStream;
 import java.util.Arrays;
 import java.util.HexFormat;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs raw connection bytes through the HTTP request parser without executing any request. The fuzz tests in
@@ -49,7 +50,7 @@ public final class HttpFuzzHarness {
 
     private static void checkRequestRoundTrip(HttpRequest request, byte[] body) {
         try {
-            KeyRequest keyRequest = KeyRequest.parse(request);
+            KeyRequest keyRequest = parseKeyRequest(request);
             CsrfGuard.check(request, false, host -> false, keyRequest != null && keyRequest.isWrite());
             if (keyRequest != null) {
                 KeyRequest merged = keyRequest.withBody(body, true);
@@ -68,7 +69,7 @@ public final class HttpFuzzHarness {
 
     private static void assertRoundTrip(byte[] key, byte[] value, String uri) throws HttpException {
         HttpRequest request = new DefaultHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.GET, uri);
-        KeyRequest reparsed = KeyRequest.parse(request);
+        KeyRequest reparsed = parseKeyRequest(request);
         boolean sameValue = reparsed.value() == null || Arrays.equals(value, reparsed.value());
         if (!sameValue || !Arrays.equals(key, reparsed.key())) {
             throw new AssertionError(uri + " was parsed as " + new String(reparsed.key(), ISO_8859_1));
@@ -77,5 +78,14 @@ public final class HttpFuzzHarness {
 
     private static String percentEncode(byte[] bytes) {
         return HexFormat.of().withPrefix("%").formatHex(bytes);
+    }
+
+    private static @Nullable KeyRequest parseKeyRequest(HttpRequest request) throws HttpException {
+        Route route = Route.of(request);
+        if (route == null) {
+            return null;
+        }
+        route.checkMethod(request.method());
+        return KeyRequest.parse(request, route);
     }
 }

@@ -2,9 +2,9 @@ package kvctl.node.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.QueryStringDecoder;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -36,87 +36,53 @@ final class AdminRoutes {
     private static final Duration PEER_STATUS_TIMEOUT = Duration.ofSeconds(1);
 
     private static final String METRICS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
-    private static final String ASSET_PATH_PREFIX = "/picture/";
     private static final String KNOWN_PATHS_HINT =
             "Try /get?key=KEY, /set?key=KEY&value=VALUE, /append, /delete, /incr, /expire, /persist,"
                     + " /v1/kv/KEY, /v1/txn, /v1/watch, /v1/status, /v1/config, /v1/events, /metrics, /healthz or /readyz.";
 
     private AdminRoutes() {}
 
-    /** Returns whether the request is a liveness or readiness check. */
-    static boolean isHealthCheck(HttpRequest request) {
-        String path = pathOf(request);
-        return path.equals("/healthz") || path.equals("/readyz");
-    }
-
-    /** Returns whether the request is one that a node answers even at its limit on connections. */
-    static boolean isMonitoringRequest(HttpRequest request) {
-        String path = pathOf(request);
-        return path.equals("/metrics") || path.equals("/v1/status") || path.equals("/v1/config");
-    }
-
-    /** Returns whether the request is for the status events that {@link StatusEventStream} sends. */
-    static boolean isStatusStreamRequest(HttpRequest request) {
-        return pathOf(request).equals("/v1/events") && request.method().equals(HttpMethod.GET);
-    }
-
-    /** Returns whether the request is for a watch, which {@link WatchStream} serves. */
-    static boolean isWatchRequest(HttpRequest request) {
-        return pathOf(request).equals("/v1/watch") && request.method().equals(HttpMethod.GET);
-    }
-
-    static boolean isTxnRequest(HttpRequest request) {
-        return pathOf(request).equals("/v1/txn") && request.method().equals(HttpMethod.POST);
-    }
-
-    private static String pathOf(HttpRequest request) {
-        int query = request.uri().indexOf('?');
-        return query < 0 ? request.uri() : request.uri().substring(0, query);
-    }
-
     /**
-     * Routes a request to its endpoint and returns the response.
+     * Returns the response to a request for one of these endpoints.
      *
-     * @throws HttpException if the path does not exist or does not support the request's method
+     * @param route the request's route, or null if its path has none
+     * @throws HttpException if the path does not exist
      */
-    static CompletableFuture<HttpReply> route(HttpRequest request, Gateway gateway) throws HttpException {
-        String path = pathOf(request);
-        CompletableFuture<HttpReply> response = switch (path) {
-            case "/" -> withLocalStatus(gateway, status -> HomePage.render(gateway.cluster(), status));
-            case "/healthz" -> CompletableFuture.completedFuture(HttpReply.textLine(HttpResponseStatus.OK, "ok"));
-            case "/readyz" ->
+    static CompletableFuture<HttpReply> serve(HttpRequest request, @Nullable Route route, Gateway gateway)
+            throws HttpException {
+        if (route == null) {
+            throw notFound(request);
+        }
+        return switch (route) {
+            case HOME -> withLocalStatus(gateway, status -> HomePage.render(gateway.cluster(), status));
+            case HEALTH -> CompletableFuture.completedFuture(HttpReply.textLine(HttpResponseStatus.OK, "ok"));
+            case READINESS ->
                 withLocalStatus(
                         gateway,
                         status -> readinessResponse(status, gateway.cluster().shardMap()));
-            case "/metrics" -> serveMetrics(gateway);
-            case "/v1/status" ->
+            case METRICS -> serveMetrics(gateway);
+            case STATUS ->
                 withLocalStatus(
                         gateway,
                         status -> statusResponse(status, gateway.cluster().shardMap()));
-            case "/v1/config" ->
+            case CONFIG ->
                 CompletableFuture.completedFuture(jsonResponse(gateway.cluster().shardMap()));
-            case "/v1/events", "/v1/watch" -> throw KeyRequest.methodNotAllowed(request.method(), "GET");
-            case "/v1/txn" -> throw KeyRequest.methodNotAllowed(request.method(), "POST");
-            default -> serveAsset(path);
+            case ASSET -> CompletableFuture.completedFuture(assetResponse(request));
+            default -> throw notFound(request);
         };
-        if (response == null) {
-            throw new HttpException(HttpResponseStatus.NOT_FOUND, "There is no " + path + ". " + KNOWN_PATHS_HINT);
-        }
-        if (!request.method().equals(HttpMethod.GET) && !request.method().equals(HttpMethod.HEAD)) {
-            throw KeyRequest.methodNotAllowed(request.method(), "GET, HEAD");
-        }
-        return response;
     }
 
-    /** Returns a response with the static asset at the given path, or null if there is none. */
-    private static @Nullable CompletableFuture<HttpReply> serveAsset(String path) {
-        StaticAsset asset = path.startsWith(ASSET_PATH_PREFIX)
-                ? StaticAsset.find(path.substring(ASSET_PATH_PREFIX.length()))
-                : null;
-        return asset == null
-                ? null
-                : CompletableFuture.completedFuture(
-                        HttpReply.of(HttpResponseStatus.OK, asset.contentType() + "; charset=utf-8", asset.bytes()));
+    private static HttpException notFound(HttpRequest request) {
+        String path = new QueryStringDecoder(request.uri()).rawPath();
+        return new HttpException(HttpResponseStatus.NOT_FOUND, "There is no " + path + ". " + KNOWN_PATHS_HINT);
+    }
+
+    private static HttpReply assetResponse(HttpRequest request) throws HttpException {
+        StaticAsset asset = StaticAsset.find(Route.ASSET.pathParameter(request));
+        if (asset == null) {
+            throw notFound(request);
+        }
+        return HttpReply.of(HttpResponseStatus.OK, asset.contentType() + "; charset=utf-8", asset.bytes());
     }
 
     private static HttpReply statusResponse(NodeStatus status, ShardMap map) {

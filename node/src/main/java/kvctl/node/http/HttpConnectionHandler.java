@@ -92,6 +92,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
 
     // The state of the current request. The request and body are null between requests.
     private @Nullable HttpRequest request;
+    private @Nullable Route route;
     private @Nullable RequestBody body;
     private @Nullable Runnable onBodyComplete;
     private boolean requestComplete;
@@ -188,21 +189,25 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         readyForInput = false;
         requestComplete = false;
         responded = false;
+        route = null;
         try {
-            if (AdminRoutes.isHealthCheck(head)) {
+            route = Route.of(head);
+            if (route != null) {
+                route.checkMethod(head.method());
+            }
+            if (route == Route.HEALTH || route == Route.READINESS) {
                 serveHealthCheck(head);
                 return;
             }
             validateHostHeader(head);
-            boolean isTxn = AdminRoutes.isTxnRequest(head);
-            KeyRequest keyRequest = isTxn || AdminRoutes.isWatchRequest(head) ? null : KeyRequest.parse(head);
+            KeyRequest keyRequest = route == null ? null : KeyRequest.parse(head, route);
             // A DNS rebinding attacker has no token, so any host name is accepted with a valid token.
             boolean hasToken = gateway.cluster().accessPolicy().isKnownToken(parseBearerToken(head));
             CsrfGuard.check(
                     head,
                     isTls(),
                     host -> hasToken || isClusterHostName(host),
-                    isTxn || keyRequest != null && keyRequest.isWrite());
+                    route != null && route.isWrite(head.method()));
             checkToken(head);
             String limitReason = account.tryAdmit(extraHeapBytes(head));
             if (limitReason != null) {
@@ -210,15 +215,15 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                 return;
             }
             gateway.connections().markAuthenticated(ctx.channel());
-            if (AdminRoutes.isStatusStreamRequest(head) || AdminRoutes.isWatchRequest(head)) {
+            if (isEventStream()) {
                 startEventStream(head);
-            } else if (isTxn) {
+            } else if (route == Route.TXN) {
                 String id =
                         KeyRequest.parseParameters(head, TxnRequest.PARAMETERS).get("request-id");
                 KeyRequest.validateBodyHeaders(head.headers());
                 readBody(() -> executeTxn(id));
             } else if (keyRequest == null) {
-                AdminRoutes.route(head, gateway).whenComplete(this::respond);
+                AdminRoutes.serve(head, route, gateway).whenComplete(this::respond);
             } else if (keyRequest.key() == null) {
                 readBody(() -> routeKeyRequest(mergeBodyIntoRequestOrReject(keyRequest)));
             } else {
@@ -242,29 +247,29 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
      * Returns the heap that a request makes its connection hold beyond the usual. A long head counts twice, because the
      * decoder keeps a buffer of that size.
      */
-    private static int extraHeapBytes(HttpRequest head) {
+    private int extraHeapBytes(HttpRequest head) {
         int headBytes = head.uri().length();
         for (Map.Entry<String, String> header : head.headers()) {
             headBytes += header.getKey().length() + header.getValue().length();
         }
-        return 2 * Math.max(0, headBytes - USUAL_HEAD_BYTES) + (AdminRoutes.isWatchRequest(head) ? WATCH_BYTES : 0);
+        return 2 * Math.max(0, headBytes - USUAL_HEAD_BYTES) + (route == Route.WATCH ? WATCH_BYTES : 0);
     }
 
     /** Answers a monitoring request or rejects any other one, and then closes the connection. */
     private void serveAtConnectionLimit(HttpRequest head, String reason) throws HttpException {
-        if (!AdminRoutes.isMonitoringRequest(head)) {
+        if (route == null || !route.isMonitoring()) {
             account.reportRejection(reason);
             throw HttpException.serviceUnavailable(reason)
                     .withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
         }
-        AdminRoutes.route(head, gateway)
+        AdminRoutes.serve(head, route, gateway)
                 .exceptionally(
                         failure -> HttpException.of(KvClient.failure(failure)).toReply(acceptsJson()))
                 .thenAccept(reply -> respond(reply.withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE)));
     }
 
     private void startEventStream(HttpRequest head) throws HttpException {
-        if (AdminRoutes.isStatusStreamRequest(head)) {
+        if (route == Route.EVENTS) {
             if (!gateway.connections().tryAddStatusStream(ctx.channel())) {
                 throw HttpException.serviceUnavailable("%s has reached its fixed limit of %d clients of /v1/events."
                         .formatted(gateway.cluster().localNode().name(), ConnectionRegistry.MAX_STATUS_STREAMS));
@@ -320,7 +325,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         if (keepOpen) {
             gateway.connections().markAuthenticated(ctx.channel());
         }
-        AdminRoutes.route(head, gateway)
+        AdminRoutes.serve(head, route, gateway)
                 .exceptionally(
                         failure -> HttpException.of(KvClient.failure(failure)).toReply(acceptsJson()))
                 .thenAccept(reply -> {
@@ -407,7 +412,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     private @Nullable KeyRequest mergeBodyIntoRequestOrReject(KeyRequest keyRequest) {
         try {
             String type = request.headers().get(HttpHeaderNames.CONTENT_TYPE, "");
-            boolean isRestPath = request.uri().startsWith("/v1/");
+            boolean isRestPath = route == Route.KEY;
             if (!isRestPath && type.startsWith("multipart/")) {
                 throw new HttpException(
                         HttpResponseStatus.UNSUPPORTED_MEDIA_TYPE,
@@ -511,9 +516,13 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         writeResponse(reply, isBodyUncertain || !HttpUtil.isKeepAlive(request) || shouldClose());
     }
 
+    private boolean isEventStream() {
+        return route == Route.EVENTS || route == Route.WATCH;
+    }
+
     /** Returns whether the request is for an event stream and has the Accept header that a browser's EventSource sends. */
     private boolean isEventSourceRequest() {
-        return (AdminRoutes.isStatusStreamRequest(request) || AdminRoutes.isWatchRequest(request))
+        return isEventStream()
                 && request.headers().containsValue(HttpHeaderNames.ACCEPT, ServerSentEvents.MEDIA_TYPE, true);
     }
 

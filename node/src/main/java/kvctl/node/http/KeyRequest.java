@@ -12,7 +12,6 @@ import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.QueryStringDecoder;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
@@ -46,8 +45,6 @@ record KeyRequest(
         ConsistencyOptions consistency,
         @Nullable String id,
         Map<String, String> parameters) {
-    private static final String KEY_PATH_PREFIX = "/v1/kv/";
-
     /**
      * Matches a request id that a node generated and reported through an {@link HttpException}. Such an id starts with
      * a timestamp.
@@ -59,10 +56,7 @@ record KeyRequest(
     private static final List<String> PARAMETERS =
             List.of("key", "value", "route", "read", "ack", "request-id", "ttl", "by");
 
-    /**
-     * The operations on a key. Each one is available at a path with its name, such as {@code /set}, where the HTTP
-     * method does not select the operation.
-     */
+    /** The operations on a key. */
     enum Operation {
         GET,
         SET,
@@ -71,16 +65,6 @@ record KeyRequest(
         INCR,
         EXPIRE,
         PERSIST;
-
-        private final String path = "/" + name().toLowerCase(Locale.ROOT);
-
-        /** Returns the operation that is served at the given path, or null if there is none. */
-        static @Nullable Operation fromPath(String path) {
-            return Stream.of(values())
-                    .filter(operation -> operation.path.equals(path))
-                    .findFirst()
-                    .orElse(null);
-        }
 
         boolean isWrite() {
             return this != GET;
@@ -102,29 +86,21 @@ record KeyRequest(
     /**
      * Parses the request line and headers.
      *
-     * @return the request, or null if the path is not that of a key operation
+     * @param route the request's route, which supports its method
+     * @return the request, or null if the route is not that of a key operation
      * @throws HttpException if the request is invalid
      */
-    static @Nullable KeyRequest parse(HttpRequest request) throws HttpException {
-        QueryStringDecoder decoder = new QueryStringDecoder(request.uri(), ISO_8859_1, true, MAX_PARAMETERS, true);
-        String path;
-        Map<String, String> parameters = new TreeMap<>();
-        try {
-            path = decoder.path();
-            addDecodedParameters(decoder, parameters, PARAMETERS);
-        } catch (IllegalArgumentException e) {
-            throw HttpException.badRequest("The URL can't be decoded: " + e.getMessage());
-        }
-        boolean isKeyInPath = path.startsWith(KEY_PATH_PREFIX);
-        Operation operation =
-                isKeyInPath ? operationForMethod(request.method()) : operationForPath(path, request.method());
+    static @Nullable KeyRequest parse(HttpRequest request, Route route) throws HttpException {
+        Operation operation = operationOf(route, request.method());
         if (operation == null) {
             return null;
         }
+        Map<String, String> parameters = parseParameters(request, PARAMETERS);
+        String path = route.path();
+        boolean isKeyInPath = route.hasPathParameter();
         if (isKeyInPath) {
-            addUniqueParameter("key", path.substring(KEY_PATH_PREFIX.length()), parameters);
+            addUniqueParameter("key", route.pathParameter(request), parameters);
         }
-        addRequestIdFromHeaders(request, parameters);
         String key = parameters.get("key");
         boolean mayHaveFormBody = !isKeyInPath && request.method().equals(HttpMethod.POST);
         if (key == null && !mayHaveFormBody || key != null && key.isEmpty()) {
@@ -226,31 +202,24 @@ record KeyRequest(
                 .validateNumericParameters();
     }
 
-    private static Operation operationForMethod(HttpMethod method) throws HttpException {
-        return switch (method.name()) {
-            case "GET", "HEAD" -> Operation.GET;
-            case "PUT" -> Operation.SET;
-            case "POST" -> Operation.APPEND;
-            case "DELETE" -> Operation.DELETE;
-            default -> throw methodNotAllowed(method, "GET, HEAD, PUT, POST, DELETE");
+    private static @Nullable Operation operationOf(Route route, HttpMethod method) {
+        return switch (route) {
+            case GET_KEY -> Operation.GET;
+            case SET_KEY -> Operation.SET;
+            case APPEND_TO_KEY -> Operation.APPEND;
+            case DELETE_KEY -> Operation.DELETE;
+            case INCR_KEY -> Operation.INCR;
+            case EXPIRE_KEY -> Operation.EXPIRE;
+            case PERSIST_KEY -> Operation.PERSIST;
+            case KEY ->
+                switch (method.name()) {
+                    case "PUT" -> Operation.SET;
+                    case "POST" -> Operation.APPEND;
+                    case "DELETE" -> Operation.DELETE;
+                    default -> Operation.GET;
+                };
+            default -> null;
         };
-    }
-
-    private static Operation operationForPath(String path, HttpMethod method) throws HttpException {
-        Operation operation = Operation.fromPath(path);
-        if (operation != null
-                && !method.equals(HttpMethod.GET)
-                && !method.equals(operation.isWrite() ? HttpMethod.POST : HttpMethod.HEAD)) {
-            throw methodNotAllowed(method, operation.isWrite() ? "GET, POST" : "GET, HEAD");
-        }
-        return operation;
-    }
-
-    static HttpException methodNotAllowed(HttpMethod method, String allowedMethods) {
-        return new HttpException(
-                        HttpResponseStatus.METHOD_NOT_ALLOWED,
-                        method + " is not allowed here; use " + allowedMethods + ".")
-                .withHeader(HttpHeaderNames.ALLOW, allowedMethods);
     }
 
     private static void addDecodedParameters(
