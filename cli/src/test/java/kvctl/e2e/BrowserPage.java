@@ -4,6 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -15,6 +18,7 @@ import java.net.http.WebSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Objects;
@@ -31,7 +35,8 @@ import kvctl.cluster.local.ProcessRef;
 
 /**
  * Drives a page in a real Chromium browser through the Chrome DevTools Protocol, so that tests can inspect it and click
- * on it.
+ * on it. An uncaught exception or unhandled promise rejection in the page fails the next call, which may be
+ * {@link #close}.
  */
 public final class BrowserPage implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -57,6 +62,7 @@ public final class BrowserPage implements AutoCloseable {
     private final Process process;
     private final WebSocket socket;
     private final BlockingQueue<String> responses = new LinkedBlockingQueue<>();
+    private final List<String> uncaughtExceptions = new ArrayList<>();
     private int lastRequestId;
 
     private BrowserPage(Process process, URI address) {
@@ -84,10 +90,16 @@ public final class BrowserPage implements AutoCloseable {
         URI pages = URI.create("http://127.0.0.1:" + Files.readAllLines(ports).get(0) + "/json/list");
         BrowserPage page = new BrowserPage(
                 process, await().atMost(TIMEOUT).until(() -> findDebuggerUrl(pages), match -> match != null));
-        if (!url.equals("about:blank")) {
-            // The URL is not passed on the command line, because a page load that fails during browser startup is not
-            // reported.
-            page.navigate(url);
+        try {
+            page.callDevToolsMethod("Runtime.enable", "{}"); // Subscribes to uncaught exceptions.
+            if (!url.equals("about:blank")) {
+                // The URL is not passed on the command line, because a page load that fails during browser startup is
+                // not reported.
+                page.navigate(url);
+            }
+        } catch (RuntimeException | AssertionError e) {
+            page.stopBrowser();
+            throw e;
         }
         return page;
     }
@@ -145,13 +157,47 @@ public final class BrowserPage implements AutoCloseable {
                 if (response == null) {
                     sendDevToolsRequest(++lastRequestId, "Browser.getVersion", "{}");
                 } else if (response.startsWith("{\"id\":" + id + ",")) {
+                    failOnUncaughtExceptions();
                     return response;
+                } else if (response.startsWith("{\"method\":\"Runtime.exceptionThrown\"")) {
+                    uncaughtExceptions.add(describeException(response));
                 }
             }
         } catch (InterruptedException e) {
             throw new IllegalStateException(e);
         }
         throw new AssertionError("the browser did not respond to " + method + " " + parameters);
+    }
+
+    /** Reports each exception once. The failure is not an {@link AssertionError}, which a polling caller would retry. */
+    private void failOnUncaughtExceptions() {
+        if (!uncaughtExceptions.isEmpty()) {
+            String all =
+                    String.join("\n", uncaughtExceptions.stream().distinct().toList());
+            uncaughtExceptions.clear();
+            throw new IllegalStateException("a script of the page failed:\n" + all);
+        }
+    }
+
+    /** Returns the message and the stack of a {@code Runtime.exceptionThrown} event. */
+    private static String describeException(String event) {
+        JsonNode details;
+        try {
+            details = new ObjectMapper().readTree(event).at("/params/exceptionDetails");
+        } catch (JsonProcessingException e) {
+            return event;
+        }
+        JsonNode thrown = details.path("exception");
+        String description =
+                thrown.path("description").asText(thrown.path("value").asText());
+        if (!description.contains("\n    at ")) { // A syntax error has no stack, nor has a value that is not an Error.
+            description += "\n    at %s:%d"
+                    .formatted(
+                            details.path("url").asText(),
+                            details.path("lineNumber").asInt() + 1);
+        }
+        // The self-contained pages load each script from a data: URL, which contains the whole script.
+        return details.path("text").asText() + " " + description.replaceAll("data:text/javascript[^:\\s]*", "data:");
     }
 
     private void sendDevToolsRequest(int id, String method, String parameters) {
@@ -289,6 +335,20 @@ public final class BrowserPage implements AutoCloseable {
 
     @Override
     public void close() {
+        try {
+            // An unhandled rejection is reported by a later task, so let the tasks that are already queued run.
+            callDevToolsMethod(
+                    "Runtime.evaluate",
+                    "{\"awaitPromise\":true,\"expression\":\"new Promise(done => setTimeout(done))\"}",
+                    RETRY_AFTER);
+        } catch (AssertionError noResponse) {
+            failOnUncaughtExceptions();
+        } finally {
+            stopBrowser();
+        }
+    }
+
+    private void stopBrowser() {
         socket.abort();
         List<ProcessHandle> all = Stream.concat(process.descendants(), Stream.of(process.toHandle()))
                 .toList();

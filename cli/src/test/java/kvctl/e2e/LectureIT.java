@@ -92,14 +92,14 @@ final class LectureIT {
 
     @AfterAll
     static void stopEverything() throws Exception {
-        if (page != null) {
-            page.close();
-        }
         if (ui != null) {
             ui.process().destroyForcibly();
         }
         if (kvctl != null) {
             kvctl.cleanUp();
+        }
+        if (page != null) {
+            page.close(); // Last, because it fails if a script of the page has failed.
         }
     }
 

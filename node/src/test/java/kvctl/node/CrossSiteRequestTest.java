@@ -56,6 +56,7 @@ final class CrossSiteRequestTest {
                 directory.resolve("profile"),
                 "--no-sandbox", // Some containers do not allow the browser's sandbox.
                 "--virtual-time-budget=3000",
+                "--enable-logging=stderr", // Includes the console of the page.
                 "--dump-dom",
                 url);
         Process process = new ProcessBuilder(command)
@@ -65,6 +66,9 @@ final class CrossSiteRequestTest {
         assertThat(process.waitFor(120, TimeUnit.SECONDS))
                 .as("the browser exits")
                 .isTrue();
+        assertThat(Files.readAllLines(directory.resolve("errors"), UTF_8))
+                .as("uncaught exceptions and unhandled rejections in the browser's log")
+                .noneMatch(line -> line.contains("\"Uncaught "));
         return Files.readString(out, UTF_8);
     }
 

@@ -126,10 +126,13 @@ final class StatusViewsConsistencyTest {
 
     @AfterAll
     static void closeWebUi() {
-        if (page != null) {
-            page.close();
+        try {
+            if (page != null) {
+                page.close();
+            }
+        } finally {
+            server.close();
         }
-        server.close();
     }
 
     @ParameterizedTest
