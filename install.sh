@@ -21,8 +21,8 @@ usage: ./install.sh [--prefix DIR] [--library] [--test [--long]] [--help]
   --test     runs the unit tests, the simulators and a few tests with real
              processes, in about five minutes; does not install kvctl.
   --long     with --test: runs the static checks and all tests that CI runs, and
-             first installs tmux, zsh, Chromium, Python, Redis and iproute2 if they
-             are missing.
+             first installs tmux, zsh, Chromium, Python, Redis, iproute2, Node.js
+             and npm if they are missing.
 END
 }
 
@@ -158,13 +158,15 @@ if [ $long = yes ]; then
   have python3 || missing="$missing python3"
   have redis-server || missing="$missing redis"
   have chromium || have chromium-browser || have google-chrome || missing="$missing chromium"
+  have node || missing="$missing nodejs"
+  have npm || missing="$missing npm"
 fi
 missing=${missing# }
 
 if [ -n "$missing" ]; then
   if [ "$(uname -s)" = Darwin ]; then
     command='brew install openjdk@17 maven'
-    [ $long = no ] || command="$command tmux python3 redis coreutils; brew install --cask chromium"
+    [ $long = no ] || command="$command tmux python3 redis node coreutils; brew install --cask chromium"
     fail "missing: $missing; install them with: $command"
   fi
   if [ "$(id -u)" -eq 0 ]; then
@@ -225,6 +227,7 @@ run_tests() {
 }
 
 if [ $long = yes ]; then
+  .ci/check-js
   run_tests -Dwhole -Dkvctl.rounds=long
 elif [ "$mode" = test ]; then
   run_tests -Dquick -pl cli -am
