@@ -110,9 +110,9 @@ final class RaftPictureIT {
                       const view = new it.GroupView(svg, () => {});
                       view.draw(scene);
                       const requests = [{command: 'get a', reply: '1', state: 'ok', node: target.id}];
-                      it.drawClientOfGroup(new it.Layer(svg), {requests, tokens: []}, {...scene, positions: view.positions}, 0);
+                      it.drawClientOfGroup(new it.Layer(svg), {requests, tokens: []}, scene, 0);
                       members.filter(node => node !== target)
-                        .forEach(node => view.showMessage(scene, target.id, node.id, rules.length ? 'vote?' : 'bench:000000052', 'real'));
+                        .forEach(node => view.messages.showMessage(scene, target.id, node.id, rules.length ? 'vote?' : 'bench:000000052', 'real'));
                       const problems = svg.querySelector('.arrow') ? %s(svg, 20) : 'no arrow';
                       labels += svg.querySelectorAll('.flight text').length;
                       svg.remove();

@@ -1,9 +1,10 @@
 import {drawClientOfGroup, forgetRequests} from './clientfigure.js';
 import {Layer, createSvgElement, textWidth, truncate} from './drawing.js';
-import {hasEntry, parseEntry, termAt} from './group.js';
+import {parseEntry} from './grouplogs.js';
 import {drawGroups, drawLoad} from './groupsfigure.js';
 import {lastMinute, onDraw, shardsView} from './picture.js';
 import {drawDistribution, drawRingStage} from './ringfigure.js';
+import {hasEntry, termAt} from './scene.js';
 
 /**
  * Draws the pictures that belong to a lesson's slide. A figure covers the shards view, and shows only what the step is about. In the

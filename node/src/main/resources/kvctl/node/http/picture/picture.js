@@ -1,6 +1,7 @@
-import {GroupView, activeFollowers} from './group.js';
+import {GroupView} from './group.js';
 import {OverviewView} from './overview.js';
 import {computeLayout, fitWindow} from './room.js';
+import {activeFollowers} from './scene.js';
 import {buildModel, describeAvailability} from './shardmodel.js';
 import {ShardsView} from './shards.js';
 import {TimelineView} from './time.js';
@@ -306,7 +307,6 @@ function draw(frame) {
   const model = scene.group ? null : buildModel(map, frame, id => leaderOf(frame, id));
   if (scene.group) {
     groupView.draw(scene);
-    scene.positions = groupView.positions;
   } else {
     groupView.hide();
   }
@@ -366,7 +366,7 @@ export function showTab(id) {
     document.body.classList.toggle(extraTab.id, isExtraTabActive);
   }
   activeTab = isExtraTabActive ? activeTab : id;
-  groupView.first = 1;
+  groupView.logs.first = 1;
   groupView.hide();
   redraw();
   $('tabs').querySelector('[aria-current=true]')?.scrollIntoView({inline: 'nearest', block: 'nearest'});
@@ -419,7 +419,7 @@ function groupStatus(scene, frame) {
 
 function animateReplication(earlier, frame) {
   if (maps.get(frame.rev)?.programs) { // Messages of external programs are recorded, not inferred.
-    groupView.showProgramMessages(buildScene(frame), frame.traffic?.sent ?? []);
+    groupView.messages.showProgramMessages(buildScene(frame), frame.traffic?.sent ?? []);
     return;
   }
   const replicaOf = (source, id) => source.nodes.find(node => node.id === id)?.replicas.find(each => each.group === activeTab);
@@ -432,10 +432,10 @@ function animateReplication(earlier, frame) {
   const scene = buildScene(frame);
   if (leaderReplica.last > old.last) {
     const label = truncate((!scene.isBusy && scene.textOf(leaderReplica.last, leaderReplica.term)) || `entry ${leaderReplica.last}`, 170, 17, 700);
-    leaderReplica.peers.forEach((peer, i) => groupView.showMessage(scene, leader.id, peer.id, i && leaderReplica.peers.length > 2 ? '' : label, termClass(leaderReplica.term, scene.term)));
+    leaderReplica.peers.forEach((peer, i) => groupView.messages.showMessage(scene, leader.id, peer.id, i && leaderReplica.peers.length > 2 ? '' : label, termClass(leaderReplica.term, scene.term)));
   } else if (scene.slow) { // At normal speed, ten heartbeats per second are too many to show.
     scene.members.filter(node => node.replica?.left > (replicaOf(earlier, node.id)?.left ?? 0))
-      .forEach(node => groupView.showMessage(scene, leader.id, node.id, '', 'beat'));
+      .forEach(node => groupView.messages.showMessage(scene, leader.id, node.id, '', 'beat'));
   }
 }
 
@@ -445,10 +445,10 @@ function animateVotes(event, frame) {
     return;
   }
   if (event.kind === 'votes') {
-    groupView.showMessage(scene, event.node, event.peer, 'vote', termClass(event.term, scene.term));
+    groupView.messages.showMessage(scene, event.node, event.peer, 'vote', termClass(event.term, scene.term));
   } else if (event.kind === 'stands') {
     scene.members.filter(node => node.id !== event.node)
-      .forEach(node => groupView.showMessage(scene, event.node, node.id, 'vote?', termClass(event.term, scene.term)));
+      .forEach(node => groupView.messages.showMessage(scene, event.node, node.id, 'vote?', termClass(event.term, scene.term)));
   }
 }
 
