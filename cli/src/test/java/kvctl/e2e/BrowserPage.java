@@ -297,8 +297,12 @@ public final class BrowserPage implements AutoCloseable {
     }
 
     public void resize(int width, int height) {
-        String size = "{\"width\":%d,\"height\":%d,\"deviceScaleFactor\":1,\"mobile\":false}";
-        callDevToolsMethod("Emulation.setDeviceMetricsOverride", size.formatted(width, height));
+        resize(width, height, 1);
+    }
+
+    void resize(int width, int height, int deviceScale) {
+        String size = "{\"width\":%d,\"height\":%d,\"deviceScaleFactor\":%d,\"mobile\":false}";
+        callDevToolsMethod("Emulation.setDeviceMetricsOverride", size.formatted(width, height, deviceScale));
     }
 
     /** Emulates the user's preferred color scheme, either {@code light} or {@code dark}. */

@@ -34,13 +34,14 @@ import org.junit.jupiter.params.provider.ValueSource;
  *
  * <p>{@code -Dkvctl.screenshots=DIR} saves a picture of every question, result and takeaway, and checks its layout.
  * {@code -Dkvctl.lessons=A,B} selects lessons, and {@code -Dkvctl.topology=class.yaml} selects another topology from
- * {@code examples}.
+ * {@code examples}. {@code -Dkvctl.phone=DIR} saves the pictures of a {@link SpectatorPhone}.
  */
 @Tag("alone") // Among other tests' nodes, the browser can get too little CPU time to respond.
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 final class LectureIT {
     private static final Path EXAMPLES = Path.of("../examples");
     private static final String SCREENSHOT_DIR = System.getProperty("kvctl.screenshots");
+    private static final String PHONE_DIR = System.getProperty("kvctl.phone");
 
     /** The height above which the lesson panel would shrink the drawing. */
     private static final int MAX_PANEL_HEIGHT_PX = 150;
@@ -66,6 +67,7 @@ final class LectureIT {
     private static KvctlRunner kvctl;
     private static KvctlRunner.RunningCommand ui;
     private static BrowserPage page;
+    private static SpectatorPhone phone;
     private static String initialState;
 
     @BeforeAll
@@ -79,9 +81,13 @@ final class LectureIT {
                 "-f", Files.writeString(temp.resolve("topology.yaml"), topology).toString());
         kvctl.run("wait", "healthy", "--timeout", "60s").assertSuccess();
         initialState = captureState();
-        ui = kvctl.startCommand("ui");
+        ui = PHONE_DIR == null ? kvctl.startCommand("ui") : kvctl.startCommand("ui", "--share", "127.0.0.1");
         await().atMost(1, TimeUnit.MINUTES)
-                .until(() -> Files.readString(ui.out()).endsWith("\n"));
+                .until(() -> Files.readString(ui.out()).matches(PHONE_DIR == null ? ".+\n" : ".+\n.+\n"));
+        if (PHONE_DIR != null) {
+            phone = new SpectatorPhone(
+                    temp.resolve("phone"), Files.readAllLines(ui.out()).get(1), Path.of(PHONE_DIR));
+        }
         page = BrowserPage.open(
                 Files.createDirectories(temp.resolve("profile")),
                 Files.readAllLines(ui.out()).get(0));
@@ -92,6 +98,9 @@ final class LectureIT {
 
     @AfterAll
     static void stopEverything() throws Exception {
+        if (phone != null) {
+            phone.close();
+        }
         if (ui != null) {
             ui.process().destroyForcibly();
         }
@@ -281,12 +290,18 @@ final class LectureIT {
         if (awaitStep(step).equals("guess")) {
             String question = page.evaluate(TEXT);
             inspectSlide(name + "-" + step + "-question");
+            if (phone != null) {
+                phone.saveQuestion(name + "-" + step, question);
+            }
             String guess = page.evaluate("document.querySelector('#choices button').textContent");
             page.click("document.querySelector('#choices button')");
             awaitPrompt("next");
             assertThat(page.evaluate(HEADING)).endsWith(question);
             assertThat(page.evaluate("document.getElementById('choices').textContent"))
                     .contains(guess);
+            if (phone != null) {
+                phone.saveAnswer(name + "-" + step);
+            }
         }
         inspectSlide(name + "-" + step + "-result");
     }
