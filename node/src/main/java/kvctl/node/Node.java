@@ -318,7 +318,9 @@ public final class Node {
         try {
             return directory.isEmpty() ? AccessPolicy.OPEN : AccessPolicy.readTokenFiles(Path.of(directory));
         } catch (NoSuchFileException e) {
-            String role = e.getFile().endsWith(AccessPolicy.DATA_TOKEN_FILE) ? "data" : "admin";
+            String role = e.getFile().endsWith(AccessPolicy.DATA_TOKEN_FILE)
+                    ? "data"
+                    : e.getFile().endsWith(AccessPolicy.READ_TOKEN_FILE) ? "read" : "admin";
             throw new NodeException(node.name() + " has no " + role + " token: " + e.getFile() + " is missing.");
         } catch (IOException e) {
             throw new NodeException(node.name() + " can't read its tokens: " + e.getMessage() + ".");

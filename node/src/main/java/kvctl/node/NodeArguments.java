@@ -42,9 +42,11 @@ public record NodeArguments(
      * @param admin the admin token if secrets are passed in environment variables, or an empty string if it is in a
      *     file
      * @param data the data token if secrets are passed in environment variables, or an empty string if it is in a file
+     * @param read the read token if secrets are passed in environment variables, or an empty string if there is none or
+     *     it is in a file
      */
-    public record Secrets(@Nullable Path tokens, @Nullable Path certificates, String admin, String data) {
-        public static final Secrets NONE = new Secrets(null, null, "", "");
+    public record Secrets(@Nullable Path tokens, @Nullable Path certificates, String admin, String data, String read) {
+        public static final Secrets NONE = new Secrets(null, null, "", "", "");
 
         /** Returns a description that omits the token values. */
         @Override
@@ -113,7 +115,8 @@ public record NodeArguments(
         try {
             return AccessPolicy.fromTokens(
                     AccessTokenParser.requireToken("KVCTL_ADMIN_TOKEN", secrets.admin()),
-                    secrets.data().isBlank() ? "" : AccessTokenParser.requireToken("KVCTL_DATA_TOKEN", secrets.data()));
+                    secrets.data().isBlank() ? "" : AccessTokenParser.requireToken("KVCTL_DATA_TOKEN", secrets.data()),
+                    secrets.read().isBlank() ? "" : AccessTokenParser.requireToken("KVCTL_READ_TOKEN", secrets.read()));
         } catch (IOException e) {
             throw new NodeException(node + " can't read its tokens: " + e.getMessage() + ".");
         }

@@ -63,12 +63,12 @@ class NodeArgumentsTest {
     void secretsComeFromDirectoriesOrEnvironment() {
         Path secretsDir = Path.of("/run/secrets");
         Topology.Service service = createArguments(
-                        null, null, new NodeArguments.Secrets(secretsDir, secretsDir, "", ""))
+                        null, null, new NodeArguments.Secrets(secretsDir, secretsDir, "", "", ""))
                 .loadTopology()
                 .service();
         assertThat(service.tokens()).isEqualTo("/run/secrets").isEqualTo(service.tls());
 
-        NodeArguments.Secrets secrets = new NodeArguments.Secrets(null, null, "the admin's", "the readers'");
+        NodeArguments.Secrets secrets = new NodeArguments.Secrets(null, null, "the admin's", "the readers'", "");
         NodeArguments arguments = createArguments(null, null, secrets);
         AccessPolicy access =
                 arguments.toStartupConfig(arguments.loadTopology()).access();

@@ -12,59 +12,86 @@ import kvctl.protocol.Request;
 import kvctl.text.AccessTokenParser;
 
 /**
- * The token-based access control policy of a node. The data token allows reading and writing keys and inspecting the
- * cluster. The admin token also allows reconfiguring the cluster, injecting faults and connecting as a peer node. This
- * class is immutable.
+ * The token-based access control policy of a node. The optional read token allows reading keys and inspecting the
+ * cluster, and the data token also allows writing keys. The admin token also allows reconfiguring the cluster, injecting
+ * faults and connecting as a peer node. This class is immutable.
  */
 public final class AccessPolicy {
     /** The names of the files that contain each role's access tokens, which {@link AccessTokenParser} parses. */
     public static final String ADMIN_TOKEN_FILE = "admin.token";
 
     public static final String DATA_TOKEN_FILE = "data.token";
+    public static final String READ_TOKEN_FILE = "read.token";
 
     /**
      * The policy that allows every client to do everything. It is for nodes without tokens, which listen only on
      * loopback.
      */
-    public static final AccessPolicy OPEN = new AccessPolicy("", "");
+    public static final AccessPolicy OPEN = new AccessPolicy("", "", "");
 
     /** The permissions of a connection. Each role includes the permissions of the roles declared before it. */
     public enum Role {
         /** No access: the token is wrong, or is required but missing. */
         NOBODY,
-        /** May read and write keys and inspect the cluster. */
+        /** May read, scan and watch keys and inspect the cluster. */
+        READ,
+        /** May also write keys. */
         DATA,
         /** May also reconfigure the cluster and inject faults. */
-        ADMIN
+        ADMIN;
+
+        /** Returns whether this role has all permissions of the other role. */
+        public boolean includes(Role other) {
+            return compareTo(other) >= 0;
+        }
     }
 
     private final List<String> adminTokens;
     private final List<String> dataTokens;
+    private final List<String> readTokens;
 
-    private AccessPolicy(String adminTokens, String dataTokens) {
+    private AccessPolicy(String adminTokens, String dataTokens, String readTokens) {
         this.adminTokens = AccessTokenParser.parseAllTokens(adminTokens);
         this.dataTokens = AccessTokenParser.parseAllTokens(dataTokens);
+        this.readTokens = AccessTokenParser.parseAllTokens(readTokens);
     }
 
     /**
      * Reads the token files in a directory. If there is no data token file, clients get the data role without a token.
      *
-     * @throws IOException if the admin token file is missing, or if one of the files contains no token
+     * @throws IOException if the admin token file is missing, if one of the files contains no token, or if a read token
+     *     is also in another file
      */
     public static AccessPolicy readTokenFiles(Path directory) throws IOException {
-        Path dataFile = directory.resolve(DATA_TOKEN_FILE);
-        return new AccessPolicy(
-                readTokens(directory.resolve(ADMIN_TOKEN_FILE)),
-                Files.notExists(dataFile, LinkOption.NOFOLLOW_LINKS) ? "" : readTokens(dataFile));
+        return fromTokens(
+                readRequiredFile(directory.resolve(ADMIN_TOKEN_FILE)),
+                readOptionalFile(directory.resolve(DATA_TOKEN_FILE)),
+                readOptionalFile(directory.resolve(READ_TOKEN_FILE)));
     }
 
-    private static String readTokens(Path file) throws IOException {
+    private static String readRequiredFile(Path file) throws IOException {
         return AccessTokenParser.requireToken(file.toString(), AccessTokenParser.readFile(file));
     }
 
-    /** Creates a policy from the contents of the two token files. An empty string means that the role has no token. */
-    public static AccessPolicy fromTokens(String adminTokens, String dataTokens) {
-        return new AccessPolicy(adminTokens, dataTokens);
+    private static String readOptionalFile(Path file) throws IOException {
+        return Files.notExists(file, LinkOption.NOFOLLOW_LINKS) ? "" : readRequiredFile(file);
+    }
+
+    /**
+     * Creates a policy from the contents of the token files. An empty string means that the role has no token.
+     *
+     * @throws IOException if a read token is also a token of another role, so that it would not be read-only
+     */
+    public static AccessPolicy fromTokens(String adminTokens, String dataTokens, String readTokens) throws IOException {
+        AccessPolicy policy = new AccessPolicy(adminTokens, dataTokens, readTokens);
+        for (String token : policy.readTokens) {
+            Role role = policy.roleOf(token);
+            if (role != Role.READ) {
+                throw new IOException("a read token is also " + (role == Role.ADMIN ? "an admin" : "a data")
+                        + " token, so it would allow writes: replace it with a token of its own");
+            }
+        }
+        return policy;
     }
 
     /**
@@ -77,12 +104,15 @@ public final class AccessPolicy {
             return Role.ADMIN;
         }
         boolean hasDataAccess = dataTokens.isEmpty() ? token.isEmpty() : matchesAnyToken(token, dataTokens);
-        return hasDataAccess ? Role.DATA : Role.NOBODY;
+        if (hasDataAccess) {
+            return Role.DATA;
+        }
+        return matchesAnyToken(token, readTokens) ? Role.READ : Role.NOBODY;
     }
 
     /** Returns whether the token is one of the cluster's tokens. This is always false in a cluster without tokens. */
     public boolean isKnownToken(String token) {
-        return !token.isEmpty() && (matchesAnyToken(token, adminTokens) || matchesAnyToken(token, dataTokens));
+        return !token.isEmpty() && !adminTokens.isEmpty() && roleOf(token) != Role.NOBODY;
     }
 
     /**
@@ -96,17 +126,53 @@ public final class AccessPolicy {
         return found;
     }
 
-    /** Returns the minimum role that is required to execute a request. */
+    /**
+     * Returns the minimum role that is required to execute a request. A wrapper requires the role of the request in it,
+     * and a request type that is not listed here requires the admin role.
+     */
     public static Role requiredRole(Request request) {
-        boolean needsAdmin = request instanceof Request.Reconfigure reconfigure && !reconfigure.planOnly()
-                || request instanceof Request.SteerMoves
-                || request instanceof Request.TransferLeadership
-                || request instanceof Request.Campaign
-                || request instanceof Request.ReadView
-                || request instanceof Request.NoteBackup
-                || request instanceof Request.Restore
-                || request instanceof Request.OfFaults && !(request instanceof Request.ListFaults);
-        return needsAdmin ? Role.ADMIN : Role.DATA;
+        if (request instanceof Request.ReadAs wrapper) {
+            return requiredRole(wrapper.read());
+        } else if (request instanceof Request.Explain wrapper) {
+            return requiredRole(wrapper.request());
+        } else if (isDataRequest(request)) {
+            return Role.DATA;
+        }
+        return isKeyRead(request) || isStatusRequest(request) ? Role.READ : Role.ADMIN;
+    }
+
+    /** Includes a transaction without writes, because every transaction is a log entry. */
+    private static boolean isDataRequest(Request request) {
+        return request instanceof Request.Write
+                || request instanceof Request.AckBy
+                || request instanceof Request.Transact
+                || request instanceof Request.CasValue
+                || request instanceof Request.Send
+                || request instanceof Request.Reconfigure reconfigure && reconfigure.planOnly();
+    }
+
+    private static boolean isKeyRead(Request request) {
+        return request instanceof Request.Get
+                || request instanceof Request.Scan
+                || request instanceof Request.MergedScan
+                || request instanceof Request.Watch
+                || request instanceof Request.PollStream
+                || request instanceof Request.InterruptPoll;
+    }
+
+    private static boolean isStatusRequest(Request request) {
+        return request instanceof Request.GetMap
+                || request instanceof Request.GetStatus
+                || request instanceof Request.GetShards
+                || request instanceof Request.GetVersion
+                || request instanceof Request.GetConfiguration
+                || request instanceof Request.GetMigrations
+                || request instanceof Request.GetVitals
+                || request instanceof Request.GetMemoryUsage
+                || request instanceof Request.GetSight
+                || request instanceof Request.GetEntryTexts
+                || request instanceof Request.GetWay
+                || request instanceof Request.ListFaults;
     }
 
     /**

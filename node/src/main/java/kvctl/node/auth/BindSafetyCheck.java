@@ -15,7 +15,7 @@ public final class BindSafetyCheck {
 
     /**
      * Checks that the node's port is adequately protected, using the tokens configured in the topology. A loopback port
-     * may be open to all local users; any other port requires TLS and both tokens.
+     * may be open to all local users; any other port requires TLS, an admin token and a data token.
      *
      * @return null if the port is safe; otherwise one line that says what is missing and how to fix it
      */
@@ -25,7 +25,7 @@ public final class BindSafetyCheck {
     }
 
     /**
-     * Checks that the node either listens on loopback or is protected by TLS and both tokens of the given policy.
+     * Checks that the node either listens on loopback or is protected by TLS and the admin and data tokens of the given policy.
      *
      * @param node the node, with the address on which it will listen
      * @param access the access policy that the node will use

@@ -351,7 +351,12 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
 
     private void checkToken(HttpRequest head) throws HttpException {
         String token = parseBearerToken(head);
-        if (gateway.cluster().accessPolicy().roleOf(token) == AccessPolicy.Role.NOBODY) {
+        AccessPolicy.Role role = gateway.cluster().accessPolicy().roleOf(token);
+        if (role == AccessPolicy.Role.READ && route != null && route.isWrite(head.method())) {
+            throw new HttpException(
+                    HttpResponseStatus.FORBIDDEN, "The token is read-only: send the data token for this request.");
+        }
+        if (role == AccessPolicy.Role.NOBODY) {
             throw new HttpException(
                             HttpResponseStatus.UNAUTHORIZED,
                             token.isEmpty() ? MISSING_TOKEN_MESSAGE : "The token is wrong.")

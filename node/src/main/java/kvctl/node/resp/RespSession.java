@@ -90,6 +90,10 @@ final class RespSession {
         if (role == AccessPolicy.Role.NOBODY) {
             return Reply.error("NOAUTH Authentication required.");
         }
+        if (role == AccessPolicy.Role.READ && !command.isAllowedWithReadToken()) {
+            return Reply.error("NOPERM this user has no permissions to run the '" + command.lowerCaseName()
+                    + "' command: the token is read-only, so use AUTH with the data token");
+        }
         return selectedInvalidDatabase && command != RedisCommand.SELECT ? INVALID_DATABASE_ERROR : null;
     }
 

@@ -53,7 +53,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     // These fields are accessed only on the event loop.
     private Channel channel;
     private @Nullable Hello hello;
-    private boolean isAdmin;
+    private AccessPolicy.Role role = AccessPolicy.Role.NOBODY;
     private long lastReadMs;
     private FrameDecoder decoder;
     private boolean ignored;
@@ -136,7 +136,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         }
         server.unauthenticatedConnections().markAuthenticated(channel);
         hello = remoteHello;
-        isAdmin = server.accessPolicy().roleOf(remoteHello.token()) == AccessPolicy.Role.ADMIN;
+        role = server.accessPolicy().roleOf(remoteHello.token());
         decoder.completeHandshake();
         decoder.reserveFramesIn(remoteHello.role() == Hello.Role.PEER ? server.peerPools() : server.requestPools());
         if (remoteHello.role() == Hello.Role.PEER && server.peerEventLoop() != null) {
@@ -192,8 +192,11 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     }
 
     private void handleRequest(Frame.Ask requestFrame) {
-        if (!isAdmin && AccessPolicy.requiredRole(requestFrame.request()) == AccessPolicy.Role.ADMIN) {
-            String message = "Only the administrator's token allows this on " + server.nodeName() + ".";
+        AccessPolicy.Role required = AccessPolicy.requiredRole(requestFrame.request());
+        if (!role.includes(required)) {
+            String message = required == AccessPolicy.Role.ADMIN
+                    ? "Only the administrator's token allows this on " + server.nodeName() + "."
+                    : "The token is read-only, and " + server.nodeName() + " requires the data token for this.";
             respondFromEventLoop(
                     requestFrame.correlationId(), new Response.Refused(Response.Code.FORBIDDEN, message, 0));
             return;

@@ -153,7 +153,7 @@ public record Topology(
      * @param redis how a node handles a Redis command for a key whose leader is another node
      * @param answerMs the time limit for responding to an HTTP or RESP request, if necessary with an unknown outcome
      * @param tls the certificate directory, or empty if connections are not encrypted
-     * @param tokens the directory that contains {@code admin.token} and {@code data.token}, or empty to use the one
+     * @param tokens the directory that contains {@code admin.token} and the other token files, or empty to use the one
      *     that the launcher specifies
      * @param names additional host names, in lower case, by which browsers and other HTTP clients reach the nodes
      * @param program the external program that serves clients, or null for kvctl's built-in store

@@ -15,9 +15,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests how token files are parsed and which of their tokens are sent and accepted. */
 final class AccessTokenFileTest {
     @Test
-    void firstTokenIsSentAndAllTokensAreAccepted() {
+    void firstTokenIsSentAndAllTokensAreAccepted() throws IOException {
         String admin = "\n new admin \r\n\nold admin\r\n";
-        AccessPolicy access = AccessPolicy.fromTokens(admin, "new data\nold data");
+        AccessPolicy access = AccessPolicy.fromTokens(admin, "new data\nold data", "new read\nold read");
         assertThat(access.peerToken())
                 .isEqualTo(AccessTokenParser.parseFirstToken(admin))
                 .isEqualTo("new admin");
@@ -26,12 +26,34 @@ final class AccessTokenFileTest {
         assertThat(access.roleOf("old admin")).isEqualTo(AccessPolicy.Role.ADMIN);
         assertThat(access.roleOf("old data")).isEqualTo(AccessPolicy.Role.DATA);
         assertThat(access.isKnownToken("old data")).isTrue();
+        assertThat(access.roleOf("old read")).isEqualTo(AccessPolicy.Role.READ);
+        assertThat(access.isKnownToken("old read")).isTrue();
     }
 
     @Test
-    void commentLineIsNotAToken() {
+    void readTokenWithoutDataTokenDoesNotRestrictOtherClients() throws IOException {
+        AccessPolicy access = AccessPolicy.fromTokens("admin", "", "read");
+        assertThat(access.roleOf("")).isEqualTo(AccessPolicy.Role.DATA);
+        assertThat(access.roleOf("read")).isEqualTo(AccessPolicy.Role.READ);
+        assertThat(access.hasAdminAndDataTokens()).isFalse();
+    }
+
+    @Test
+    void readTokenThatIsAlsoInAnotherFileIsRejected() throws IOException {
+        assertThatIOException()
+                .isThrownBy(() -> AccessPolicy.fromTokens("admin", "data\nshared", "read\nshared"))
+                .withMessageStartingWith("a read token is also a data token");
+        assertThatIOException()
+                .isThrownBy(() -> AccessPolicy.fromTokens("shared", "data", "shared"))
+                .withMessageStartingWith("a read token is also an admin token");
+        assertThat(AccessPolicy.fromTokens("shared", "shared", "").roleOf("shared"))
+                .isEqualTo(AccessPolicy.Role.ADMIN);
+    }
+
+    @Test
+    void commentLineIsNotAToken() throws IOException {
         String admin = "# since May\nnew\n#old\n";
-        AccessPolicy access = AccessPolicy.fromTokens(admin, "# since May\ndata\n");
+        AccessPolicy access = AccessPolicy.fromTokens(admin, "# since May\ndata\n", "");
         assertThat(access.peerToken())
                 .isEqualTo(AccessTokenParser.parseFirstToken(admin))
                 .isEqualTo("new");
@@ -51,8 +73,8 @@ final class AccessTokenFileTest {
     }
 
     @Test
-    void emptyLineIsNotAToken() {
-        AccessPolicy access = AccessPolicy.fromTokens("a\n\nb\n", "c\n \nd\n");
+    void emptyLineIsNotAToken() throws IOException {
+        AccessPolicy access = AccessPolicy.fromTokens("a\n\nb\n", "c\n \nd\n", "e\n\n");
         assertThat(access.roleOf("")).isEqualTo(AccessPolicy.Role.NOBODY);
         assertThat(access.roleOf("a\n\nb")).isEqualTo(AccessPolicy.Role.NOBODY);
     }

@@ -22,7 +22,8 @@ import picocli.CommandLine.Option;
             "them. On SIGTERM the node hands over its leaderships and exits with code 0. Missing options"
                     + " are taken from",
             "the environment: KVCTL_TOPOLOGY (a file or the text itself), KVCTL_NODE, KVCTL_DATA, KVCTL_LISTEN,",
-            "KVCTL_ADVERTISE, KVCTL_TOKENS, KVCTL_TLS, or the tokens themselves in KVCTL_ADMIN_TOKEN and KVCTL_DATA_TOKEN."
+            "KVCTL_ADVERTISE, KVCTL_TOKENS, KVCTL_TLS, or the tokens themselves in KVCTL_ADMIN_TOKEN, KVCTL_DATA_TOKEN",
+            "and KVCTL_READ_TOKEN."
         },
         footer = {
             "  Run node n1:",
@@ -64,8 +65,9 @@ public final class NodeRunCommand implements Callable<Integer> {
     @Option(
             names = "--tokens",
             paramLabel = "DIR",
-            description = "The directory with admin.token and, unless data access needs no token, data.token"
-                    + " (default: the one in the topology). --tls names the directory with the certificates.")
+            description =
+                    "The directory with admin.token, an optional read.token and, unless data access needs no token,"
+                            + " data.token (default: the one in the topology). --tls names the directory with the certificates.")
     private String tokens;
 
     @Option(
@@ -113,7 +115,8 @@ public final class NodeRunCommand implements Callable<Integer> {
                 pathOptionOrEnv(tokens, "KVCTL_TOKENS"),
                 pathOptionOrEnv(shell.settings().auth().tls(), "KVCTL_TLS"),
                 secretFromEnv("KVCTL_ADMIN_TOKEN"),
-                secretFromEnv("KVCTL_DATA_TOKEN"));
+                secretFromEnv("KVCTL_DATA_TOKEN"),
+                secretFromEnv("KVCTL_READ_TOKEN"));
         return NodeMain.run(new NodeArguments(
                 requireOptionOrEnv(topology, "KVCTL_TOPOLOGY", "--topology FILE"),
                 requireOptionOrEnv(node, "KVCTL_NODE", "--node NAME"),

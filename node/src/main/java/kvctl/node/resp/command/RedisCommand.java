@@ -166,6 +166,22 @@ public enum RedisCommand {
         return name().toLowerCase(Locale.ROOT);
     }
 
+    /**
+     * Returns whether a client with the read token may send this command. A command that is not listed here is refused.
+     * That includes transactions and {@code LCS}, because reading several keys atomically takes a log entry.
+     */
+    public boolean isAllowedWithReadToken() {
+        return switch (this) {
+            case GET, MGET, STRLEN, GETRANGE, SUBSTR, GETBIT -> true;
+            case EXISTS, TOUCH, TYPE, TTL, PTTL, EXPIRETIME, PEXPIRETIME -> true;
+            case KEYS, SCAN, RANDOMKEY, DBSIZE -> true;
+            case SUBSCRIBE, PSUBSCRIBE, UNSUBSCRIBE, PUNSUBSCRIBE -> true;
+            case PING, ECHO, HELLO, AUTH, SELECT, CLIENT, RESET, QUIT, UNWATCH -> true;
+            case READONLY, READWRITE, ASKING, CLUSTER, TIME, INFO, COMMAND, CONFIG -> true;
+            default -> false;
+        };
+    }
+
     public boolean acceptsArgCount(int argCount) {
         boolean isPaired = keyStep != 2 || argCount % 2 == 1;
         return arity < 0 ? argCount >= -arity && isPaired : argCount == arity;
