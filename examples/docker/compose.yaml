@@ -43,7 +43,7 @@ services:
       KVCTL_CLUSTER: localhost:7101
     ports: ["127.0.0.1:7101:7101"]
     volumes: ["./topology.yaml:/etc/kvctl/topology.yaml:ro", "n1:/data"]
-    secrets: ["ca.pem", "n1.pem", "n1-key.pem", "admin.token", "data.token"]
+    secrets: ["ca.pem", "n1.pem", "n1-key.pem", "admin.token", "data.token", "read.token"]
     mem_limit: 736m
     build:
       context: .
@@ -57,7 +57,7 @@ services:
       KVCTL_CLUSTER: localhost:7102
     ports: ["127.0.0.1:7102:7102"]
     volumes: ["./topology.yaml:/etc/kvctl/topology.yaml:ro", "n2:/data"]
-    secrets: ["ca.pem", "n2.pem", "n2-key.pem", "admin.token", "data.token"]
+    secrets: ["ca.pem", "n2.pem", "n2-key.pem", "admin.token", "data.token", "read.token"]
     mem_limit: 736m
   n3:
     <<: *node
@@ -67,7 +67,7 @@ services:
       KVCTL_CLUSTER: localhost:7103
     ports: ["127.0.0.1:7103:7103"]
     volumes: ["./topology.yaml:/etc/kvctl/topology.yaml:ro", "n3:/data"]
-    secrets: ["ca.pem", "n3.pem", "n3-key.pem", "admin.token", "data.token"]
+    secrets: ["ca.pem", "n3.pem", "n3-key.pem", "admin.token", "data.token", "read.token"]
     mem_limit: 736m
 
 volumes:
@@ -81,6 +81,7 @@ secrets:
   "n1-key.pem": { file: "certs/n1-key.pem" }
   "admin.token": { file: "certs/admin.token" }
   "data.token": { file: "certs/data.token" }
+  "read.token": { file: "certs/read.token" }
   "n2.pem": { file: "certs/n2.pem" }
   "n2-key.pem": { file: "certs/n2-key.pem" }
   "n3.pem": { file: "certs/n3.pem" }

@@ -13,4 +13,4 @@ scrape_configs:
     # A cluster with TLS and tokens needs these lines, too:
     # scheme: https
     # tls_config: { ca_file: certs/ca.pem }
-    # authorization: { credentials_file: scrape.token }   # a copy of the first line of certs/data.token
+    # authorization: { credentials_file: scrape.token }   # a copy of the first line of certs/read.token

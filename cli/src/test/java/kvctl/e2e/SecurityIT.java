@@ -128,7 +128,8 @@ final class SecurityIT {
 
     private void turnOnTlsAndTokens(Path topology) throws Exception {
         KvctlRunner.CommandResult generated = runDocumented("cluster certs -f cities.yaml");
-        assertThat(generated.out()).contains("ca\t", "n3\t", "client\t", "admin.token\t", "data.token\t");
+        assertThat(generated.out())
+                .contains("ca\t", "n3\t", "client\t", "admin.token\t", "data.token\t", "read.token\t");
         assertThat(generated.err()).contains("tls: certs", "tokens: certs", topology + " --apply");
         Files.writeString(topology, "tls: certs\ntokens: certs\n", StandardOpenOption.APPEND);
         assertThat(kvctl.run("-q", "restart", "n3").assertSuccess().err())
@@ -219,6 +220,27 @@ final class SecurityIT {
         otherUser
                 .run("-c", address, "--tls", certs, "--token-file", data, "-e", "expect get k v", "-e", isolate)
                 .assertSuccess();
+        String read = certs + "/read.token";
+        otherUser
+                .run(
+                        "-c",
+                        address,
+                        "--tls",
+                        certs,
+                        "--token-file",
+                        read,
+                        "-e",
+                        "expect get k v",
+                        "-e",
+                        "scan",
+                        "-e",
+                        "status")
+                .assertSuccess();
+        assertThat(otherUser
+                        .run("-c", address, "--tls", certs, "--token-file", read, "put", "k", "w")
+                        .assertExitCode(9)
+                        .err())
+                .contains("The token is read-only", "--token-file FILE");
     }
 
     @Test

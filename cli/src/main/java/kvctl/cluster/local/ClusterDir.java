@@ -1,5 +1,6 @@
 package kvctl.cluster.local;
 
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -461,16 +462,19 @@ public record ClusterDir(Path root) {
 
     /**
      * Reads a token from a token directory: the admin token if {@code admin} is true and that token is readable,
-     * otherwise the data token. Returns an empty string if the user can read neither.
+     * otherwise the data token, and otherwise the read token. Returns an empty string if the user can read none of them.
      */
     public static String token(Path directory, boolean admin) {
-        for (String name : admin
-                ? new String[] {AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE}
-                : new String[] {AccessPolicy.DATA_TOKEN_FILE}) {
-            Path file = directory.resolve(name);
+        File adminFile = directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE).toFile();
+        File dataFile = directory.resolve(AccessPolicy.DATA_TOKEN_FILE).toFile();
+        File readFile = directory.resolve(AccessPolicy.READ_TOKEN_FILE).toFile();
+        for (File file : admin ? new File[] {adminFile, dataFile, readFile} : new File[] {dataFile, readFile}) {
+            if (file.equals(readFile) && adminFile.exists() && !dataFile.exists()) {
+                break; // In a cluster without a data token, a client that sends no token may also write.
+            }
             try {
-                if (file.toFile().exists()) {
-                    return AccessTokenParser.parseFirstToken(AccessTokenParser.readFile(file));
+                if (file.exists()) {
+                    return AccessTokenParser.parseFirstToken(AccessTokenParser.readFile(file.toPath()));
                 }
             } catch (IOException e) {
                 continue;

@@ -32,6 +32,18 @@ class ClusterDirTest {
     Path temp;
 
     @Test
+    void readTokenIsUsedOnlyIfNothingElseAllowsMore(@TempDir Path tokens) throws IOException {
+        Files.writeString(tokens.resolve("read.token"), "read\n");
+        assertThat(ClusterDir.token(tokens, true)).isEqualTo("read");
+        assertThat(ClusterDir.token(tokens, false)).isEqualTo("read");
+        Files.writeString(tokens.resolve("admin.token"), "admin\n");
+        assertThat(ClusterDir.token(tokens, true)).isEqualTo("admin");
+        assertThat(ClusterDir.token(tokens, false)).as("writes need no token").isEmpty();
+        Files.writeString(tokens.resolve("data.token"), "data\n");
+        assertThat(ClusterDir.token(tokens, false)).isEqualTo("data");
+    }
+
+    @Test
     void rejectsNamesThatCouldEscapeTheDirectory() {
         for (String name : List.of("", ".", "..", "../x", "a/b", "-x", "a b", "x".repeat(64))) {
             assertThatThrownBy(() -> ClusterDir.of(temp, name)).isInstanceOf(kvctl.text.UserException.class);

@@ -48,7 +48,7 @@ import picocli.CommandLine.Option;
         header = "Create the certificates and tokens for a cluster that other machines can reach.",
         description = {
             "%nCreates a certificate for each node, valid for its host name, its addresses and the topology's names, one",
-            "for clients, and the certificate authority that signs them; also a token for administrators and one for data.",
+            "for clients, and the certificate authority that signs them; also the admin, data and read-only tokens.",
             "Existing files are kept unless a name is missing, so you can repeat the command to see when they expire. --days",
             "renews the certificates. Rotating the tokens or the authority takes three steps: add, switch and drop. Restart",
             "the nodes after each step, and no client is refused."
@@ -66,7 +66,7 @@ import picocli.CommandLine.Option;
 final class CertsCommand implements Callable<Integer> {
     private static final String CA_NAME = CertificateGenerator.CA_NAME;
     private static final List<String> TOKEN_FILES =
-            List.of(AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE);
+            List.of(AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE, AccessPolicy.READ_TOKEN_FILE);
 
     private static final int MAX_VALIDITY_DAYS = 1_000_000;
 
@@ -111,7 +111,7 @@ final class CertsCommand implements Callable<Integer> {
             description = "How many days the certificates are valid (default 365). Existing ones are renewed.")
     private @Nullable Integer days;
 
-    @Option(names = "--new-tokens", paramLabel = "STEP", description = "Rotate both tokens: add, switch or drop.")
+    @Option(names = "--new-tokens", paramLabel = "STEP", description = "Rotate all tokens: add, switch or drop.")
     private String newTokens;
 
     @Option(
@@ -197,8 +197,7 @@ final class CertsCommand implements Callable<Integer> {
     }
 
     private void printNextRotationSteps(@Nullable RotationStep tokenStep, @Nullable RotationStep caStep) {
-        printNextRotationStep(
-                "--new-tokens", tokenStep, "admin.token and data.token", "the first line of their token file");
+        printNextRotationStep("--new-tokens", tokenStep, "the token files", "the first line of their token file");
         printNextRotationStep(
                 "--new-authority",
                 caStep,
@@ -321,8 +320,8 @@ final class CertsCommand implements Callable<Integer> {
     private boolean rotateToken(RotationStep step, String name) throws IOException {
         Path tokens = tokensDir.resolve(name);
         Path markerFile = tokensDir.resolve("." + name + ".next");
-        if (Files.notExists(tokens) && name.equals(AccessPolicy.DATA_TOKEN_FILE)) {
-            return false; // The cluster has no data token to rotate, and adding one would lock clients out.
+        if (Files.notExists(tokens) && !name.equals(AccessPolicy.ADMIN_TOKEN_FILE)) {
+            return false; // The other tokens are optional, and adding a data token would lock clients out.
         } else if (Files.notExists(tokens)) {
             throw nothingToRotateError(name);
         }
@@ -490,7 +489,7 @@ final class CertsCommand implements Callable<Integer> {
         } else {
             shell.printInfo("next  start the nodes");
         }
-        shell.printInfo("      a node on another machine needs ca.pem, its own certificate and key, and both tokens");
+        shell.printInfo("      a node on another machine needs ca.pem, its own certificate and key, and the tokens");
         shell.printInfo("      clients on other machines need ca.pem, client.pem, client-key.pem and a token:");
         shell.printInfo("        kvctl -c HOST:PORT --tls "
                 + CliText.quoteForHint(String.valueOf(certsDir.getFileName())) + " --token-file "

@@ -79,21 +79,23 @@ final class ComposeExporter {
                 new TreeSet<>(source.nodes().stream().map(Topology.Node::port).toList()).size()
                         == source.nodes().size();
         int firstPort = source.nodes().get(0).port();
-        return render(DeploymentBundle.toDeploymentTopology(
-                source,
-                node -> new Topology.Node(
-                        node.id(),
-                        node.name(),
-                        DeploymentBundle.dnsLabel(node.name(), "node-" + node.id()),
-                        hasDistinctPorts ? node.port() : firstPort + node.id() - 1,
-                        node.settings())));
+        return render(
+                DeploymentBundle.toDeploymentTopology(
+                        source,
+                        node -> new Topology.Node(
+                                node.id(),
+                                node.name(),
+                                DeploymentBundle.dnsLabel(node.name(), "node-" + node.id()),
+                                hasDistinctPorts ? node.port() : firstPort + node.id() - 1,
+                                node.settings())),
+                true);
     }
 
     /** Returns the files for a topology whose hosts are already the names of the services. */
-    static DeploymentBundle render(Topology topology) {
+    static DeploymentBundle render(Topology topology, boolean hasReadToken) {
         return DeploymentBundle.forContainers(
                 topology,
-                Map.of("compose.yaml", renderComposeFile(topology)),
+                Map.of("compose.yaml", renderComposeFile(topology, hasReadToken)),
                 List.of(
                         "kvctl cluster certs -f DIR/topology.yaml",
                         "docker compose -f DIR/compose.yaml up -d --build",
@@ -113,7 +115,7 @@ final class ComposeExporter {
                 : (sanitized.isEmpty() ? "" : sanitized + "-") + Integer.toHexString(cluster.hashCode());
     }
 
-    private static String renderComposeFile(Topology topology) {
+    private static String renderComposeFile(Topology topology, boolean hasReadToken) {
         Topology.Node first = topology.present().get(0);
         StringBuilder text = new StringBuilder(
                 HEADER_TEMPLATE.formatted(topology.cluster(), first.port(), projectName(topology.cluster())));
@@ -122,14 +124,14 @@ final class ComposeExporter {
                     node.host(),
                     node.name(),
                     node.port(),
-                    String.join("\", \"", DeploymentBundle.secretFileNames(node.name())),
+                    String.join("\", \"", DeploymentBundle.secretFileNames(node.name(), hasReadToken)),
                     DeploymentBundle.memoryLimitMiB(node.settings())));
             text.append(node.id() == first.id() ? BUILD_SECTION : "");
         }
         text.append("\nvolumes:\n");
         topology.present().forEach(node -> text.append("  ").append(node.host()).append(":\n"));
         text.append("\nsecrets:\n");
-        for (String file : DeploymentBundle.secretFileNames(topology)) {
+        for (String file : DeploymentBundle.secretFileNames(topology, hasReadToken)) {
             text.append("  \"%1$s\": { file: \"certs/%1$s\" }\n".formatted(file));
         }
         return text.toString();

@@ -102,8 +102,12 @@ public record DeploymentBundle(Map<String, String> files, boolean hasImage, List
      * Returns the names of the files from {@code cluster certs} that a node needs. The private keys of other nodes are
      * not included.
      */
-    static List<String> secretFileNames(String node) {
-        return secretFileNames(node, true, true);
+    static List<String> secretFileNames(String node, boolean hasReadToken) {
+        List<String> names = secretFileNames(node, true, true);
+        if (hasReadToken) {
+            names.add(AccessPolicy.READ_TOKEN_FILE);
+        }
+        return names;
     }
 
     /** Returns the names of the files that a node needs in a cluster that may have no TLS or no tokens. */
@@ -119,9 +123,9 @@ public record DeploymentBundle(Map<String, String> files, boolean hasImage, List
     }
 
     /** Returns the names of the certificate, key and token files that any node needs, without duplicates. */
-    static List<String> secretFileNames(Topology topology) {
+    static List<String> secretFileNames(Topology topology, boolean hasReadToken) {
         return topology.present().stream()
-                .flatMap(node -> secretFileNames(node.name()).stream())
+                .flatMap(node -> secretFileNames(node.name(), hasReadToken).stream())
                 .distinct()
                 .toList();
     }

@@ -168,14 +168,16 @@ final class KubernetesExporter {
             return new Topology.Node(
                     node.id(), pod, pod + "." + name + "." + namespace + ".svc", first.port(), settings);
         });
-        return render(new Topology(
-                pods.cluster(),
-                pods.shards(),
-                pods.nodes(),
-                pods.controller(),
-                pods.groups(),
-                withClientServiceNames(pods.service(), name, namespace),
-                pods.placement()));
+        return render(
+                new Topology(
+                        pods.cluster(),
+                        pods.shards(),
+                        pods.nodes(),
+                        pods.controller(),
+                        pods.groups(),
+                        withClientServiceNames(pods.service(), name, namespace),
+                        pods.placement()),
+                true);
     }
 
     /** Adds the names of the Service for clients, so that the nodes' certificates are valid for them. */
@@ -201,7 +203,7 @@ final class KubernetesExporter {
     }
 
     /** Returns the files for a topology whose nodes already have the names of the pods. */
-    static DeploymentBundle render(Topology topology) {
+    static DeploymentBundle render(Topology topology, boolean hasReadToken) {
         String name = resourceName(topology);
         List<Topology.Node> nodes = topology.present();
         for (int ordinal = 0; ordinal < nodes.size(); ordinal++) {
@@ -229,10 +231,10 @@ final class KubernetesExporter {
                                 .max()
                                 .orElseThrow(),
                         IMAGE_TAG,
-                        renderSecretItems(topology)));
+                        renderSecretItems(topology, hasReadToken)));
         StringBuilder kustomization = new StringBuilder(KUSTOMIZATION_TEMPLATE.formatted(
                 name, IMAGE_TAG, namespace == null ? "" : "namespace: \"" + namespace + "\"\n"));
-        DeploymentBundle.secretFileNames(topology)
+        DeploymentBundle.secretFileNames(topology, hasReadToken)
                 .forEach(file -> kustomization.append("      - certs/" + file + "\n"));
         files.put("kustomization.yaml", kustomization.toString());
         return DeploymentBundle.forContainers(
@@ -251,9 +253,9 @@ final class KubernetesExporter {
      * Renders the items of the secret volume, with a separate directory for each node. All pods share one template and
      * therefore one secret volume, so only the mounted subdirectory can depend on the pod.
      */
-    private static String renderSecretItems(Topology topology) {
+    private static String renderSecretItems(Topology topology, boolean hasReadToken) {
         return topology.present().stream()
-                .flatMap(node -> DeploymentBundle.secretFileNames(node.name()).stream()
+                .flatMap(node -> DeploymentBundle.secretFileNames(node.name(), hasReadToken).stream()
                         .map(file -> "              - { key: %2$s, path: %1$s/%2$s }".formatted(node.name(), file)))
                 .collect(Collectors.joining("\n"));
     }

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import kvctl.node.topology.Topology;
 
 /**
@@ -20,7 +21,7 @@ public final class SystemdExporter {
     private static final String UNIT_TEMPLATE = """
             # A node of cluster '%1$s', written by 'kvctl topology export --format systemd'. On each machine with a node, put
             # the kvctl command into /usr/local/bin, and this file and topology.yaml into /etc/kvctl. From certs/, copy only the
-            # five files that LoadCredential names below: a machine needs only its own node's key. Then run, with the
+            # files that LoadCredential names below: a machine needs only its own node's key. Then run, with the
             # name of the node on that machine:
             #
             #   systemctl link /etc/kvctl/kvctl@.service
@@ -35,11 +36,7 @@ public final class SystemdExporter {
             NotifyAccess=all
             ExecStart=/usr/local/bin/kvctl node run --topology /etc/kvctl/topology.yaml --node %%i \\
                 --data /var/lib/kvctl/%%i --tls ${CREDENTIALS_DIRECTORY} --tokens ${CREDENTIALS_DIRECTORY}
-            LoadCredential=ca.pem:/etc/kvctl/certs/ca.pem
-            LoadCredential=%%i.pem:/etc/kvctl/certs/%%i.pem
-            LoadCredential=%%i-key.pem:/etc/kvctl/certs/%%i-key.pem
-            LoadCredential=admin.token:/etc/kvctl/certs/admin.token
-            LoadCredential=data.token:/etc/kvctl/certs/data.token
+            %3$s
             Restart=on-failure
             RestartSec=2
             TimeoutStopSec=30
@@ -76,11 +73,14 @@ public final class SystemdExporter {
     private SystemdExporter() {}
 
     /** Returns the files for a topology whose nodes already have their hosts. */
-    static DeploymentBundle render(Topology topology) {
+    static DeploymentBundle render(Topology topology, boolean hasReadToken) {
         Topology.Node first = topology.present().get(0);
         Map<String, String> files = new LinkedHashMap<>();
         files.put(DeploymentBundle.TOPOLOGY_FILE, topology.toYaml());
-        files.put(UNIT_FILE, UNIT_TEMPLATE.formatted(topology.cluster(), first.name()));
+        String credentials = DeploymentBundle.secretFileNames("%i", hasReadToken).stream()
+                .map(file -> "LoadCredential=" + file + ":/etc/kvctl/certs/" + file)
+                .collect(Collectors.joining("\n"));
+        files.put(UNIT_FILE, UNIT_TEMPLATE.formatted(topology.cluster(), first.name(), credentials));
         List<String> steps = new ArrayList<>(List.of(
                 "kvctl cluster certs -f DIR/topology.yaml",
                 "then do the following for each node on its machine, shown here for " + first.name() + " on "
@@ -88,7 +88,7 @@ public final class SystemdExporter {
                 "  copy kvctl to /usr/local/bin, and DIR/" + DeploymentBundle.TOPOLOGY_FILE + " and DIR/" + UNIT_FILE
                         + " to /etc/kvctl",
                 "  copy only these from DIR/certs to /etc/kvctl/certs: "
-                        + String.join(" ", DeploymentBundle.secretFileNames(first.name()))));
+                        + String.join(" ", DeploymentBundle.secretFileNames(first.name(), hasReadToken))));
         startCommands(first.name()).forEach(command -> steps.add("  " + command));
         return new DeploymentBundle(files, false, steps);
     }

@@ -14,6 +14,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.protocol.SymbolicLinks;
@@ -198,15 +199,17 @@ public final class TopologyExportCommand implements Callable<Integer> {
         return switch (platform) {
             case COMPOSE -> ComposeExporter.export(topology);
             case K8S -> KubernetesExporter.export(topology, namespace == null ? "default" : namespace);
-            case SYSTEMD -> SystemdExporter.render(HostAssigner.assignHosts(topology, hosts));
+            case SYSTEMD -> SystemdExporter.render(HostAssigner.assignHosts(topology, hosts), true);
         };
     }
 
     private DeploymentBundle exportExisting(Topology topology) {
+        // The platforms do not start a node if a secret is missing, and a deployed cluster may have no read token.
+        boolean hasReadToken = Files.exists(file.resolveSibling("certs").resolve(AccessPolicy.READ_TOKEN_FILE));
         return switch (platform) {
-            case COMPOSE -> ComposeExporter.render(topology);
-            case K8S -> KubernetesExporter.render(topology);
-            case SYSTEMD -> SystemdExporter.render(topology);
+            case COMPOSE -> ComposeExporter.render(topology, hasReadToken);
+            case K8S -> KubernetesExporter.render(topology, hasReadToken);
+            case SYSTEMD -> SystemdExporter.render(topology, hasReadToken);
         };
     }
 

@@ -37,6 +37,9 @@ final class RemoteNodeInstructions {
                 + (secrets.isEmpty()
                         ? "."
                         : ", and these files to the directory certs next to it: " + String.join(" ", secrets)));
+        if (hasTokens) {
+            shell.printInfo("If the cluster has a read.token, copy that file too.");
+        }
         shell.printInfo("Start the node in the directory of topology.yaml:");
         shell.printInfo("  kvctl node run --topology topology.yaml --node " + name + " --data " + name
                 + (hasTls ? " --tls certs" : "") + (hasTokens ? " --tokens certs" : "")

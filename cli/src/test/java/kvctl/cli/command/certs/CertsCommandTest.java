@@ -80,6 +80,19 @@ final class CertsCommandTest {
         runCerts(0, "--new-tokens", "drop");
         assertThat(readLines("data.token")).containsExactly(added);
         assertThat(readLines("admin.token")).hasSize(1).doesNotContain("old admin", added);
+        assertThat(certsDir.resolve("read.token")).doesNotExist();
+    }
+
+    @Test
+    void readTokenIsRotatedWithTheOthers() throws IOException {
+        Files.writeString(certsDir.resolve("admin.token"), "old admin\n");
+        Files.writeString(certsDir.resolve("read.token"), "old\n");
+        runCerts(0, "--new-tokens", "add");
+        String added = readLines("read.token").get(1);
+        runCerts(0, "--new-tokens", "switch");
+        assertThat(readLines("read.token")).containsExactly(added, "old");
+        runCerts(0, "--new-tokens", "drop");
+        assertThat(readLines("read.token")).containsExactly(added);
     }
 
     @Test

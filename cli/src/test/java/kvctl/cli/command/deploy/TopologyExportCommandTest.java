@@ -123,14 +123,29 @@ class TopologyExportCommandTest {
         Path file = Files.writeString(home.resolve("t.yaml"), text);
         assertThat(exportForSystemd("-f", file.toString(), "--existing")).isEqualTo(Topology.read(file));
         Map<String, String> files =
-                KubernetesExporter.render(Topology.read(file)).files();
+                KubernetesExporter.render(Topology.read(file), true).files();
         assertThat(files.get("kvctl.yaml"))
                 .contains("replicas: 2", "memory: 1888Mi")
                 .doesNotContain("removed");
         assertThat(files.get("kustomization.yaml")).contains("team-1-key.pem").doesNotContain("namespace");
 
         Topology withGap = Topology.parse("t.yaml", text.replace("  team-1: ", "  team-2: "));
-        assertThatThrownBy(() -> KubernetesExporter.render(withGap)).hasMessageContaining("needs a node named team-1");
+        assertThatThrownBy(() -> KubernetesExporter.render(withGap, true))
+                .hasMessageContaining("needs a node named team-1");
+    }
+
+    @Test
+    void existingClusterNeedsReadTokenOnlyIfItHasOne() throws Exception {
+        Path file = Files.writeString(home.resolve("t.yaml"), "cluster: x\nnodes: { a: { host: db1 } }");
+        exportForSystemd("-f", file.toString(), "--existing");
+        assertThat(home.resolve("out-1/kvctl@.service")).content().doesNotContain("read.token");
+
+        Files.writeString(Files.createDirectory(home.resolve("certs")).resolve("read.token"), "read");
+        exportForSystemd("-f", file.toString(), "--existing");
+        assertThat(home.resolve("out-2/kvctl@.service"))
+                .content()
+                .contains("\nLoadCredential=%i-key.pem:/etc/kvctl/certs/%i-key.pem\n")
+                .contains("\nLoadCredential=read.token:/etc/kvctl/certs/read.token\n");
     }
 
     @Test
@@ -179,7 +194,9 @@ class TopologyExportCommandTest {
                 .extracting(Topology.Node::address)
                 .containsExactly("10.0.0.1:7101", "db2:7000", "[fd00::3]:7103");
         assertThat(kv.err())
-                .contains("for n1 on 10.0.0.1", "/etc/kvctl/certs: ca.pem n1.pem n1-key.pem admin.token data.token");
+                .contains(
+                        "for n1 on 10.0.0.1",
+                        "/etc/kvctl/certs: ca.pem n1.pem n1-key.pem admin.token data.token read.token");
     }
 
     @Test
