@@ -10,6 +10,7 @@ import java.util.PriorityQueue;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import kvctl.net.ScanBufferLimit;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
@@ -32,14 +33,10 @@ final class ScanMerger {
     /** The approximate total number of rows to prefetch across all shards, before the pages grow. */
     private static final int PREFETCH_ROWS = 2048;
 
-    /** Above this size, the rows with the highest keys are evicted, and fetched again when the merge reaches them. */
-    private static final int MAX_BUFFERED_BYTES = 16 << 20;
+    private static final int DEFAULT_MAX_BUFFERED_BYTES = 16 << 20;
 
     private static final int MIN_PAGE_ROWS = 16;
     private static final int MAX_PAGE_ROWS_PER_SHARD = 256;
-
-    /** Pages grow until the prefetched rows take about this much memory. */
-    private static final int MAX_GROWN_PREFETCH_BYTES = MAX_BUFFERED_BYTES / 2;
 
     private static final int ROW_OVERHEAD_BYTES = 100;
 
@@ -54,6 +51,9 @@ final class ScanMerger {
 
     /** The only shard to read, or -1 to read every shard that can contain the prefix. */
     private final int selectedShardId;
+
+    /** Above this size, the rows with the highest keys are evicted, and fetched again when the merge reaches them. */
+    private final int maxBufferedBytes;
 
     private long remainingLimit;
     private @Nullable List<Cursor> cursors;
@@ -93,6 +93,9 @@ final class ScanMerger {
         this.prefix = prefix;
         this.from = from;
         this.remainingLimit = limit;
+        this.maxBufferedBytes = client.calls.transport instanceof ScanBufferLimit custom
+                ? custom.maxScanBufferBytes()
+                : DEFAULT_MAX_BUFFERED_BYTES;
     }
 
     /** Returns the stalest of the non-linearizable pages fetched so far, or null if all pages were linearizable. */
@@ -202,11 +205,13 @@ final class ScanMerger {
         return (int) Math.min((double) remainingLimit, Math.min(wanted, grown));
     }
 
-    /** Returns the factor by which pages have grown. A scan prefetches about as many rows as it has returned. */
+    /**
+     * Returns the factor by which pages have grown. A scan prefetches about as many rows as it has returned, until they
+     * fill half of its buffer.
+     */
     private long pageGrowth() {
         long meanRowBytes = ROW_OVERHEAD_BYTES + returnedBytes / Math.max(1, returnedRows);
-        return Math.max(
-                1, Math.min(PREFETCH_ROWS + returnedRows, MAX_GROWN_PREFETCH_BYTES / meanRowBytes) / PREFETCH_ROWS);
+        return Math.max(1, Math.min(PREFETCH_ROWS + returnedRows, maxBufferedBytes / 2 / meanRowBytes) / PREFETCH_ROWS);
     }
 
     private CompletableFuture<Void> fetchPage(Cursor cursor) {
@@ -289,7 +294,7 @@ final class ScanMerger {
         cursor.hasFetched = true;
         cursor.hasEvicted = false;
         rows.forEach(row -> bufferedBytes += sizeBytes(row));
-        while (bufferedBytes > MAX_BUFFERED_BYTES) {
+        while (bufferedBytes > maxBufferedBytes) {
             Cursor highest = cursors.stream()
                     .filter(each -> !each.rows.isEmpty())
                     .max(Comparator.comparing(each -> each.rows.getLast().key(), KEY_ORDER))

@@ -1,5 +1,5 @@
 /**
- * Name resolution and the choice among the addresses of a host, which the client, the CLI and the nodes share, and a
- * hook for simulated transports. This package is internal: it is not part of the API, and may change in any release.
+ * Name resolution and the choice among the addresses of a host, which the client, the CLI and the nodes share, and hooks
+ * for the nodes' own transports. This package is internal: it is not part of the API, and may change in any release.
  */
 package kvctl.net;

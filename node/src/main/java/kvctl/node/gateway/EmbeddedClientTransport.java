@@ -10,6 +10,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import kvctl.client.Transport;
+import kvctl.net.ScanBufferLimit;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.node.server.Server;
@@ -24,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * connections. Requests for the local node go directly into its inbox, without a socket; other nodes are reached over
  * ordinary client connections.
  */
-final class EmbeddedClientTransport implements Transport {
+final class EmbeddedClientTransport implements Transport, ScanBufferLimit {
     private static final Logger LOG = LoggerFactory.getLogger(EmbeddedClientTransport.class);
 
     private final EventLoop eventLoop;
@@ -112,6 +113,11 @@ final class EmbeddedClientTransport implements Transport {
     /** Returns whether the node has memory for a response of this size from another node. */
     boolean canBufferResponse(int bytes) {
         return server.canBufferResponse(bytes);
+    }
+
+    @Override
+    public int maxScanBufferBytes() {
+        return EmbeddedClients.MAX_SCAN_BUFFER_BYTES;
     }
 
     String localAddress() {

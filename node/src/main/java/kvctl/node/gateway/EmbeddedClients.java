@@ -12,6 +12,7 @@ import kvctl.client.KvClient;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.node.server.Server;
+import kvctl.protocol.Limits;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * <p>All state is confined to the gateway's event loop, which also runs the clients' callbacks.
  */
 public final class EmbeddedClients {
+    /** The limit on the rows that a scan of an embedded client buffers, which is the size of the largest row. */
+    public static final int MAX_SCAN_BUFFER_BYTES = Limits.MAX_KEY_BYTES + Limits.MAX_VALUE_BYTES;
+
     /**
      * The minimum request timeout of the embedded client, which also limits the handshake with another node. HTTP and
      * RESP requests have shorter deadlines, but a slow handshake continues, so that later requests find an open
@@ -95,10 +99,7 @@ public final class EmbeddedClients {
      */
     public KvClient clientForRequest(Channel channel, long receivedAtMs) {
         GatewayConnection connection = channel.pipeline().get(GatewayConnection.class);
-        return sharedClient()
-                .during(
-                        Duration.ofMillis(receivedAtMs + responseTimeoutMs() - MonotonicClock.nowMs()),
-                        connection::isAbandonedByClient);
+        return sharedClient().during(Duration.ofMillis(remainingMs(receivedAtMs)), connection::isAbandonedByClient);
     }
 
     /**
@@ -114,7 +115,12 @@ public final class EmbeddedClients {
      * up or is about to.
      */
     public boolean isPastDeadline(long receivedAtMs) {
-        return MonotonicClock.nowMs() - receivedAtMs >= responseTimeoutMs();
+        return remainingMs(receivedAtMs) <= 0;
+    }
+
+    /** Returns the time until the deadline of a request that arrived at the given time. */
+    public long remainingMs(long receivedAtMs) {
+        return receivedAtMs + responseTimeoutMs() - MonotonicClock.nowMs();
     }
 
     private int responseTimeoutMs() {
