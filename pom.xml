@@ -172,6 +172,12 @@
         <version>4.3.0</version>
       </dependency>
       <dependency>
+        <!-- Version 3, named openapi-request-validator, needs Java 21. -->
+        <groupId>com.atlassian.oai</groupId>
+        <artifactId>swagger-request-validator-core</artifactId>
+        <version>2.46.1</version>
+      </dependency>
+      <dependency>
         <groupId>com.tngtech.archunit</groupId>
         <artifactId>archunit-junit5</artifactId>
         <version>1.5.0</version>

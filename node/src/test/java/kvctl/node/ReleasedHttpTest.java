@@ -40,9 +40,10 @@ final class ReleasedHttpTest {
             "/", "an HTML page",
             "/healthz", "one line of text",
             "/readyz", "one line of text",
+            "/v1/openapi.yaml", "a description, which OpenApiTest checks",
             "/metrics", "the Prometheus format, which ReleasedMetricsTest pins");
 
-    private static final Pattern PATH_PATTERN = Pattern.compile("(?<= )/[a-z0-9/]+");
+    private static final Pattern PATH_PATTERN = Pattern.compile("(?<= )/[a-z0-9/]+(\\.yaml)?");
 
     /**
      * Matches the end of a replica's non-empty list of peers in the status JSON. Only a leader has such a list. The
@@ -119,6 +120,8 @@ final class ReleasedHttpTest {
         recordResponseFields("PUT /v1/kv/b?ttl=1h", "1", 200);
         recordResponseFields("POST /v1/kv/b", "1", 200);
         recordResponseFields("GET /v1/kv/b", "", 200);
+        recordResponseFields("GET /v1/keys?limit=2", "", 200);
+        recordResponseFields("GET /v1/keys?prefix=%FF", "", 200);
         recordResponseFields("DELETE /v1/kv/b", "", 200);
     }
 

@@ -190,7 +190,7 @@ public final class TestCluster implements AutoCloseable {
         return Set.copyOf(running.keySet());
     }
 
-    Topology.Node node(int nodeId) {
+    public Topology.Node node(int nodeId) {
         return topology.node(nodeId);
     }
 

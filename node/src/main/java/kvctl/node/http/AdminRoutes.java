@@ -25,8 +25,8 @@ import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The HTTP endpoints that describe the node and the cluster: the home page, health checks, metrics, status and
- * configuration.
+ * The HTTP endpoints that describe the node and the cluster: the home page, health checks, metrics, status,
+ * configuration and the OpenAPI description.
  */
 final class AdminRoutes {
     /** The number of committed entries that a replica may have yet to apply while still counting as caught up. */
@@ -38,7 +38,8 @@ final class AdminRoutes {
     private static final String METRICS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
     private static final String KNOWN_PATHS_HINT =
             "Try /get?key=KEY, /set?key=KEY&value=VALUE, /append, /delete, /incr, /expire, /persist,"
-                    + " /v1/kv/KEY, /v1/txn, /v1/watch, /v1/status, /v1/config, /v1/events, /metrics, /healthz or /readyz.";
+                    + " /v1/kv/KEY, /v1/keys, /v1/txn, /v1/watch, /v1/status, /v1/config, /v1/events,"
+                    + " /v1/openapi.yaml, /metrics, /healthz or /readyz.";
 
     private AdminRoutes() {}
 
@@ -67,6 +68,9 @@ final class AdminRoutes {
                         status -> statusResponse(status, gateway.cluster().shardMap()));
             case CONFIG ->
                 CompletableFuture.completedFuture(jsonResponse(gateway.cluster().shardMap()));
+            case OPENAPI ->
+                CompletableFuture.completedFuture(
+                        HttpReply.of(HttpResponseStatus.OK, "application/yaml", StaticAsset.read("openapi.yaml")));
             case ASSET -> CompletableFuture.completedFuture(assetResponse(request));
             default -> throw notFound(request);
         };

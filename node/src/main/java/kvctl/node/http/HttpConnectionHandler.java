@@ -222,6 +222,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                         KeyRequest.parseParameters(head, TxnRequest.PARAMETERS).get("request-id");
                 KeyRequest.validateBodyHeaders(head.headers());
                 readBody(() -> executeTxn(id));
+            } else if (route == Route.LIST) {
+                ListRequest list = ListRequest.parse(head);
+                readBody(() -> KeyListing.execute(list, gateway, ctx.channel(), this::respond));
             } else if (keyRequest == null) {
                 AdminRoutes.serve(head, route, gateway).whenComplete(this::respond);
             } else if (keyRequest.key() == null) {
@@ -570,7 +573,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         if (largeBody == null) {
             return ctx.writeAndFlush(response);
         }
-        int retainedBytes = largeBody.value().length;
+        int retainedBytes = largeBody.retainedBytes();
         gateway.memory().adjustQueuedResponseBytes(retainedBytes);
         ctx.write(response);
         return ctx.writeAndFlush(largeBody.appendTo(new ChunkedContent()))

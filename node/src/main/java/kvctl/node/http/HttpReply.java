@@ -41,8 +41,12 @@ record HttpReply(
     /** Returns a response with a JSON object whose field {@code value} may be large. */
     static HttpReply json(HttpResponseStatus status, Map<String, Object> fields) {
         StreamedJsonDocument large = Json.toStreamedJsonIfLarge(fields);
+        return large == null ? of(status, JSON_CONTENT_TYPE, Json.encode(fields)) : json(status, large);
+    }
+
+    static HttpReply json(HttpResponseStatus status, StreamedJsonDocument document) {
         HttpHeaders headers = new DefaultHttpHeaders().set(HttpHeaderNames.CONTENT_TYPE, JSON_CONTENT_TYPE);
-        return new HttpReply(status, headers, large == null ? Json.encode(fields) : new byte[0], large);
+        return new HttpReply(status, headers, new byte[0], document);
     }
 
     int contentLength() {

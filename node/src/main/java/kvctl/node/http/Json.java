@@ -11,7 +11,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.RecordComponent;
-import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +22,8 @@ import org.jspecify.annotations.Nullable;
  * connections.
  */
 final class Json {
+    static final String BASE64_SUFFIX = "_base64";
+
     private static final JsonFactory FACTORY = new JsonFactory();
 
     /**
@@ -55,25 +56,10 @@ final class Json {
         if (!(fields.get("value") instanceof byte[] value) || value.length <= MAX_INLINE_VALUE_BYTES) {
             return null;
         }
-        boolean isText = isUtf8(value);
-        Map<String, Object> head = new LinkedHashMap<>();
-        Map<String, Object> all = new LinkedHashMap<>();
-        fields.forEach((name, field) -> {
-            if (name.equals("value")) {
-                all.put(isText ? name : name + "_base64", "");
-                head.putAll(all);
-            } else {
-                all.put(name, field);
-            }
-        });
-        byte[] document = encode(all);
-        // Split the document between the quotes of the empty string that stands in for the large value.
-        int split = encode(head).length - "\"}\n".length();
-        return new StreamedJsonDocument(
-                Arrays.copyOf(document, split), value, isText, Arrays.copyOfRange(document, split, document.length));
+        return new StreamedJsonDocument().addObject(fields).addSyntax("\n");
     }
 
-    private static boolean isUtf8(byte[] bytes) {
+    static boolean isUtf8(byte[] bytes) {
         return ByteBufUtil.isText(Unpooled.wrappedBuffer(bytes), UTF_8);
     }
 
@@ -114,7 +100,7 @@ final class Json {
         } else if (isUtf8(bytes)) {
             out.writeStringField(name, new String(bytes, UTF_8));
         } else {
-            out.writeBinaryField(name + "_base64", bytes);
+            out.writeBinaryField(name + BASE64_SUFFIX, bytes);
         }
     }
 

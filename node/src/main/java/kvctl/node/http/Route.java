@@ -27,11 +27,13 @@ enum Route {
     EXPIRE_KEY("/expire", GET, POST),
     PERSIST_KEY("/persist", GET, POST),
     KEY("/v1/kv/", GET, HEAD, PUT, POST, DELETE),
+    LIST("/v1/keys", GET, HEAD),
     TXN("/v1/txn", POST),
     WATCH("/v1/watch", GET),
     STATUS("/v1/status", GET, HEAD),
     CONFIG("/v1/config", GET, HEAD),
     EVENTS("/v1/events", GET),
+    OPENAPI("/v1/openapi.yaml", GET, HEAD),
     METRICS("/metrics", GET, HEAD),
     HEALTH("/healthz", GET, HEAD),
     READINESS("/readyz", GET, HEAD),
@@ -101,7 +103,8 @@ enum Route {
     boolean isWrite(HttpMethod method) {
         return switch (this) {
             case KEY -> !method.equals(GET) && !method.equals(HEAD);
-            case GET_KEY, WATCH, STATUS, CONFIG, EVENTS, METRICS, HEALTH, READINESS, HOME, ASSET -> false;
+            case GET_KEY, LIST, WATCH, STATUS, CONFIG, EVENTS, OPENAPI, METRICS, HEALTH, READINESS, HOME, ASSET ->
+                false;
             default -> true;
         };
     }

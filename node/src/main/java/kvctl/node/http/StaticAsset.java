@@ -17,8 +17,14 @@ public record StaticAsset(String contentType, byte[] bytes) {
             return null;
         }
         String type = name.endsWith(".js") ? "text/javascript" : "text/css";
-        try (InputStream in = StaticAsset.class.getResourceAsStream("picture/" + name)) {
-            return in == null ? null : new StaticAsset(type, in.readAllBytes());
+        byte[] bytes = read("picture/" + name);
+        return bytes == null ? null : new StaticAsset(type, bytes);
+    }
+
+    /** Reads a resource of this package, or returns null if there is none. */
+    static byte @Nullable [] read(String resource) {
+        try (InputStream in = StaticAsset.class.getResourceAsStream(resource)) {
+            return in == null ? null : in.readAllBytes();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

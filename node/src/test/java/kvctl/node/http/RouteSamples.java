@@ -8,6 +8,8 @@ public final class RouteSamples {
     public static final List<String> READS = expand(
             "GET,HEAD /get?key=k",
             "GET,HEAD /v1/kv/k",
+            "GET,HEAD /v1/keys",
+            "GET,HEAD /v1/openapi.yaml",
             "GET /v1/watch?key=k",
             "GET,HEAD /v1/status",
             "GET,HEAD /v1/config",
