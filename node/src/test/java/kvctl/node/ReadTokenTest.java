@@ -24,6 +24,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
  * a Raft log. Only n1 has a replica of the data group, so n2 would redirect a write that it did not refuse first.
  */
 @Timeout(120)
+@Tag("slow")
 class ReadTokenTest {
     private static final Credentials READER = new Credentials("reader", null);
 
