@@ -490,7 +490,9 @@ components:
 
   requestBodies:
     Value:
-      description: The bytes of the value, at most 4 MiB.
+      description: >-
+        The bytes of the value, at most 4 MiB. A client that can send only text here can write binary data with a
+        transaction.
       required: true
       content:
         text/plain: { schema: { type: string } }
