@@ -1,15 +1,20 @@
 package kvctl.e2e;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static kvctl.Rounds.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
 import java.net.URI;
+import java.net.URL;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -179,6 +184,38 @@ final class LessonIT {
         assertThat(result.assertSuccess().err()).contains("temporary cluster of 5 nodes");
         assertThat(result.out()).contains("three of the five nodes are enough", "Takeaway: A write needs a majority");
         assertThat(newcomer.run("cluster", "list", "--no-header").out()).isEmpty();
+    }
+
+    @Test
+    void webUiStartsTemporaryClusterForOneLessonOnlyIfNoneIsRunningOrNamed(@TempDir Path temp) throws Exception {
+        KvctlRunner newcomer = new KvctlRunner(temp.resolve("home"));
+        newcomer.run("-c", "missing", "ui", "--lesson", "move").assertExitCode(4);
+        newcomer.run("lesson", "move", "--auto").assertExitCode(4);
+
+        assertThat(presentUntilFirstStep(newcomer, "locate")).contains("temporary cluster of 6 nodes");
+        assertThat(newcomer.run("cluster", "list", "--no-header").out()).isEmpty();
+        assertThat(presentUntilFirstStep(kvctl, "crash")).doesNotContain("temporary");
+    }
+
+    /** Runs {@code ui --lesson} until the lesson waits for the user, and returns its error output. */
+    private static String presentUntilFirstStep(KvctlRunner runner, String lesson) throws Exception {
+        KvctlRunner.RunningCommand ui = runner.startCommand("ui", "--lesson", lesson);
+        try {
+            await().atMost(Duration.ofMinutes(2))
+                    .until(() -> Files.size(ui.out()) > 0 || !ui.process().isAlive());
+            assertThat(ui.out()).as(Files.readString(ui.err())).isNotEmptyFile();
+            URL events =
+                    URI.create(Files.readString(ui.out()).strip() + "events").toURL();
+            try (BufferedReader lines = new BufferedReader(new InputStreamReader(events.openStream(), UTF_8))) {
+                assertThat(lines.lines()
+                                .filter(line -> line.matches(".*\"waits\":\"(next|guess|failed)\".*"))
+                                .findFirst())
+                        .hasValueSatisfying(slide -> assertThat(slide).doesNotContain("\"failed\""));
+            }
+        } finally {
+            ui.process().destroy();
+        }
+        return ui.awaitExit().err();
     }
 
     @Tag("long")

@@ -12,6 +12,8 @@ import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.process.LocalNodes;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
@@ -69,7 +71,29 @@ public final class Lecture implements AutoCloseable {
         if (fitsCurrentCluster(shell, lessons)) {
             return new Lecture(shell, source, null);
         }
-        boolean isSharded = lessons.stream().anyMatch(ShardingVariables::needsSeveralGroups);
+        return withTemporaryCluster(shell, source, lessons.stream().anyMatch(ShardingVariables::needsSeveralGroups));
+    }
+
+    /**
+     * Selects lessons as {@link #open} does. In addition, a single built-in lesson gets the temporary cluster of its
+     * lecture if the user has named no cluster and none is running.
+     */
+    public static Lecture openForWebUi(Shell shell, CommandRunner commands, String name) {
+        for (Lesson lesson : Lesson.loadStandardLessons()) {
+            if (lesson.name().equals(name) && shell.settings().cluster() == null && !isAnyClusterRunning(shell)) {
+                boolean isSharded = lesson.lecture().equalsIgnoreCase("sharding");
+                return withTemporaryCluster(shell, () -> List.of(lesson), isSharded);
+            }
+        }
+        return open(shell, commands, name);
+    }
+
+    private static boolean isAnyClusterRunning(Shell shell) {
+        return ClusterDir.all(KvctlHome.locate(shell.console().env())).stream()
+                .anyMatch(dir -> dir.exists() && dir.running());
+    }
+
+    private static Lecture withTemporaryCluster(Shell shell, Supplier<List<Lesson>> source, boolean isSharded) {
         int nodeCount = isSharded ? 6 : 5;
         shell.printInfo("Starting a temporary cluster of " + nodeCount + " nodes, which is removed at the end.");
         String settings = isSharded ? SHARDING_TOPOLOGY : RAFT_TOPOLOGY;

@@ -78,8 +78,8 @@ public final class UiCommand implements Callable<Integer> {
             names = "--lesson",
             paramLabel = "NAME",
             description =
-                    "Present a lesson, the lecture raft or sharding, or a file with your own lessons. A lecture or"
-                            + " a file gets a temporary cluster if no suitable one is running. Runs until Ctrl-C.")
+                    "Present a lesson, the lecture raft or sharding, or a file with your own lessons. Starts a temporary"
+                            + " cluster if none is running, or if the running one does not suit a lecture or a file. Runs until Ctrl-C.")
     private @Nullable String lesson;
 
     /**
@@ -139,7 +139,7 @@ public final class UiCommand implements Callable<Integer> {
         if (simulated) {
             throw UserException.usage("--lesson needs real nodes, so it can't be combined with --simulated.", null);
         }
-        try (Lecture lecture = Lecture.open(shell, commands, lesson);
+        try (Lecture lecture = Lecture.openForWebUi(shell, commands, lesson);
                 StopRequest stop = new StopRequest(shell)) {
             if (!lecture.hasTemporaryCluster()) {
                 shell.connection().shardMap(); // Fails with a helpful error if the cluster is unreachable.
