@@ -31,9 +31,10 @@ final class WebUi implements AutoCloseable {
     private final ClusterPoller cluster;
     private final WebLessonController lessons;
     private final VoteCounter votes;
+    private final SampleKeyWriter samples;
 
-    /** Ends a running lesson when a signal terminates the process, so that the cluster is left healthy. */
-    private final SignalDispatcher.Registration endLessonOnSignal;
+    /** Restores the cluster when a signal terminates the process. */
+    private final SignalDispatcher.Registration restoreOnSignal;
 
     private @Nullable WebUiServer ownerServer;
     private @Nullable WebUiServer spectatorServer;
@@ -61,6 +62,10 @@ final class WebUi implements AutoCloseable {
         votes = new VoteCounter(
                 tally -> cluster.webUiBroadcaster().publishAndRetain("votes", tally),
                 tally -> cluster.webUiBroadcaster().publishWithNextSnapshot("votes", tally));
+        samples = new SampleKeyWriter(
+                timeoutMs -> Target.resolve(env, settings).connect(timeoutMs),
+                SampleKeyWriter.MAX_DURATION,
+                state -> cluster.webUiBroadcaster().publishAndRetain("samples", state));
         WebCommandRunner shell = new WebCommandRunner(commands, settings, env);
         lessons = new WebLessonController(
                 lecture != null
@@ -71,12 +76,20 @@ final class WebUi implements AutoCloseable {
                 shell::openLessonCluster,
                 this::publishLessonEvent);
         SequenceDiagramPager messages = new SequenceDiagramPager(cluster::clusterDir);
-        endLessonOnSignal = SignalDispatcher.on(SignalDispatcher.Event.TERMINATE, lessons::endLesson);
+        restoreOnSignal = SignalDispatcher.on(SignalDispatcher.Event.TERMINATE, this::restoreCluster);
         try {
             ownerServer = startServer(
                     new InetSocketAddress("127.0.0.1", port),
                     WebUiServer.Audience.OWNER,
-                    Map.of("run", shell::run, "lesson", lessons::handleRequest, "messages", messages::handleQuery));
+                    Map.of(
+                            "run",
+                            shell::run,
+                            "lesson",
+                            this::handleLessonRequest,
+                            "samples",
+                            samples::handleRequest,
+                            "messages",
+                            messages::handleQuery));
         } catch (IOException e) {
             close();
             String hint = "without --port, kvctl finds a free one";
@@ -86,6 +99,19 @@ final class WebUi implements AutoCloseable {
         if (lecture != null) {
             lessons.handleRequest("begin " + lecture.get().get(0).name());
         }
+    }
+
+    private String handleLessonRequest(String line) {
+        if (line.startsWith("begin ")) {
+            samples.stop(); // A lesson's logs must show only its own writes.
+        }
+        return lessons.handleRequest(line);
+    }
+
+    /** Ends a running lesson and the sample writes, each of which undoes its changes to the cluster. */
+    private void restoreCluster() {
+        lessons.endLesson();
+        samples.stop();
     }
 
     private void publishLessonEvent(String kind, String data) {
@@ -142,8 +168,8 @@ final class WebUi implements AutoCloseable {
 
     @Override
     public void close() {
-        lessons.endLesson();
-        endLessonOnSignal.close();
+        restoreCluster();
+        restoreOnSignal.close();
         if (ownerServer != null) {
             ownerServer.close();
         }

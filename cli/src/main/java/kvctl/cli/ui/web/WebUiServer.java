@@ -57,6 +57,7 @@ final class WebUiServer implements AutoCloseable {
             "inspector.js",
             "menu.js",
             "run.js",
+            "samplewrites.js",
             "lesson.js",
             "lesson.css",
             "slides.js",

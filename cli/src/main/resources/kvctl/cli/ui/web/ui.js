@@ -4,6 +4,7 @@ import {beginExperiment, setLessonController} from './lesson.js';
 import {closeMenu, openMenu} from './menu.js';
 import {current, displayedScene, seek, isPaused, onSelect, pauseAtLatest} from './picture.js';
 import {beforeCommand, runCommand} from './run.js';
+import './samplewrites.js';
 import {post, source} from './server.js';
 
 /** The interactive controls of the web UI, which read-only viewers do not get: context menus, the command line and lessons. */

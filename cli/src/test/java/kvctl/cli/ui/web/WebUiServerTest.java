@@ -158,7 +158,8 @@ class WebUiServerTest {
         assertThat(fetchResponse("GET", path.substring(0, path.length() - 1), ""))
                 .contains("Location: " + path);
         assertThat(fetchResponse("GET", path + "ui.js", "")).doesNotContain("'POST'", "runCommand");
-        Map<String, String> ownerRequests = Map.of("run", "put a 1", "lesson", "begin crash", "messages", "");
+        Map<String, String> ownerRequests =
+                Map.of("run", "put a 1", "lesson", "begin crash", "messages", "", "samples", "on");
         for (Map.Entry<String, String> request : ownerRequests.entrySet()) {
             for (String method : List.of("GET", "POST", "PUT", "DELETE")) {
                 assertThat(fetchResponse(method, path + request.getKey(), request.getValue()))
