@@ -26,6 +26,10 @@ public final class DomainDiagnosis {
                 .toList();
     }
 
+    public List<Integer> nodeIdsIn(Domain domain) {
+        return domains.nodeIdsIn(domain);
+    }
+
     /** Returns the names of the groups that have a majority, and would lose it with a domain. */
     public List<String> groupsThatNeed(Domain domain) {
         return diagnosis.groups().stream()

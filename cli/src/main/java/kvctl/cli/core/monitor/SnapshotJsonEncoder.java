@@ -10,9 +10,11 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.DomainDiagnosis;
 import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cluster.SlowMotion;
+import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
@@ -176,6 +178,24 @@ public final class SnapshotJsonEncoder {
             json.writeField("text", text.describeSide(side)).endContainer('}');
         }
         json.endContainer(']').writeStringsField("sentences", text.problemSummary());
+        writeFailureDomains(json, diagnosis.domains());
+    }
+
+    /** Writes the zones and hosts with their nodes, unless there are no zones and each host has only one node. */
+    private static void writeFailureDomains(JsonWriter json, DomainDiagnosis diagnosis) {
+        List<FailureDomains.Domain> domains = diagnosis.zonesAndHosts();
+        if (domains.stream()
+                .allMatch(domain -> domain.kind() == FailureDomains.Kind.HOST
+                        && diagnosis.nodeIdsIn(domain).size() == 1)) {
+            return;
+        }
+        json.beginContainer("domains", '[');
+        for (FailureDomains.Domain domain : domains) {
+            writeNumbers(json.beginContainer('{').writeFieldName("nodes"), diagnosis.nodeIdsIn(domain));
+            json.writeField("text", DomainDiagnosis.kindOf(domain) + " " + domain.name())
+                    .endContainer('}');
+        }
+        json.endContainer(']');
     }
 
     /** Writes the texts of the log entries as an object whose keys have the form {@code GROUP/INDEX/TERM}. */

@@ -38,9 +38,15 @@ final class SampleKeyWriterTest {
 
     /** Switches a writer on, and returns its state once it is off again. */
     private String runToEnd(FakeNode node, Duration maxDuration) throws InterruptedException {
-        KvClient.Builder builder = KvClient.builder().endpoints(node.address()).giveUpWhenAllRefuse(true).logging(false);
+        KvClient.Builder builder = KvClient.builder()
+                .endpoints(node.address())
+                .giveUpWhenAllRefuse(true)
+                .logging(false);
         SampleKeyWriter writer = new SampleKeyWriter(
-                timeoutMs -> builder.requestTimeout(Duration.ofMillis(timeoutMs)).build(), maxDuration, states::add);
+                timeoutMs ->
+                        builder.requestTimeout(Duration.ofMillis(timeoutMs)).build(),
+                maxDuration,
+                states::add);
         assertThat(states.take()).contains("\"on\":false");
         writer.handleRequest("on");
         assertThat(states.take()).contains("\"on\":true");

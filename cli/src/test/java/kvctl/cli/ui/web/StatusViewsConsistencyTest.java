@@ -38,6 +38,7 @@ import kvctl.protocol.FaultStatus;
 import kvctl.sim.Simulation;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -145,6 +146,32 @@ final class StatusViewsConsistencyTest {
     @EnumSource
     void allViewsAgreeBeforeNodesDetectFailure(Scenario scenario) {
         assertAllViewsAgree(scenario, "{ heartbeat: 1s, election: 5s }", 100);
+    }
+
+    @Test
+    void overviewLabelsTheZoneThatItsSentenceNames() {
+        assumeTrue(page != null, Chromium.NOT_INSTALLED_MESSAGE);
+        Topology topology = Topology.parse("demo.yaml", """
+                cluster: demo
+                nodes: { n1: { zone: a }, n2: { zone: b }, n3: { zone: a } }
+                groups: { g1: [n1, n2, n3] }
+                """);
+        cluster = new SimKvCluster(new Simulation(1), topology, false).startAllNodes();
+        KvClient client = cluster.newClient().kv();
+        cluster.await("leaders", () -> cluster.leaderId(0) != 0 && cluster.leaderId(1) != 0, 10 * SETTLE_TIME_MS);
+        cluster.runFor(SETTLE_TIME_MS);
+        ClusterSnapshot snapshot = toSnapshot(
+                cluster.await(ClusterView.fetch(client, topology.shardMap(), NODE_TIMEOUT_MS), 10 * NODE_TIMEOUT_MS));
+
+        await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
+            VIEWERS.publishSnapshot(snapshot, List.of());
+            page.pressKey("0");
+            assertThat(page.evaluate("[...document.querySelectorAll('#overview .side, #overview .node')]"
+                            + ".map(each => each.colSpan + ' ' + each.textContent)"))
+                    .isEqualTo("2 zone a,1 zone b,1 n1 up,1 n3 up,1 n2 up");
+            assertThat(page.evaluate("document.querySelector('#overview .summary').textContent"))
+                    .contains("would not survive the loss of zone a");
+        });
     }
 
     private void assertAllViewsAgree(Scenario scenario, String timers, long afterMs) {

@@ -36,7 +36,9 @@ export class OverviewView {
     this.root.hidden = false;
     document.body.classList.add('overview');
     const groups = [...model.groups, model.controller].filter(Boolean);
-    const sides = frame.sides.length > 1 ? frame.sides : [];
+    const isPartitioned = frame.sides.length > 1;
+    const sides = isPartitioned ? frame.sides : frame.domains ?? []; // Zones and hosts are labelled as the sides of a partition are.
+    this.root.classList.toggle('partitioned', isPartitioned);
     const sideOf = ({id}) => [...sides, {nodes: [id]}].findIndex(side => side.nodes.includes(id)); // Nodes that do not respond come last.
     const nodes = frame.nodes.map(node => ({...node, name: scene.name(node.id)})).sort((one, other) => sideOf(one) - sideOf(other));
     this.#build(nodes, groups, sides);
@@ -93,7 +95,7 @@ export class OverviewView {
     const columns = ['group', ...nodes.map(() => ''), 'count', 'rate'].map(name => element('col', name));
     const head = element('thead', '', sides.length > 0 && element('tr', '', element('td', ''), ...labels), headings);
     this.#table.replaceChildren(element('colgroup', '', ...columns), head, element('tbody', '', ...rows));
-    this.root.classList.toggle('partitioned', sides.length > 0);
+    this.root.classList.toggle('labelled', sides.length > 0);
     this.root.style.setProperty('--nodes', nodes.length);
     this.root.style.setProperty('--groups', groups.length);
   }
