@@ -134,8 +134,7 @@ final class DeploymentIT {
 
     private void copyConfiguration(String node, String directory) throws IOException {
         members.get(node).install(operator.resolve(directory + "/topology.yaml"), "/etc/kvctl");
-        for (String file :
-                List.of("ca.pem", node + ".pem", node + "-key.pem", "admin.token", "data.token", "read.token")) {
+        for (String file : List.of("ca.pem", node + ".pem", node + "-key.pem", "admin.token", "data.token")) {
             members.get(node).install(operator.resolve(directory + "/certs/" + file), "/etc/kvctl/certs");
         }
     }

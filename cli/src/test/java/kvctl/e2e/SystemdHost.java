@@ -84,7 +84,15 @@ final class SystemdHost {
                 }
             } else if (line.startsWith("LoadCredential=")) {
                 String[] nameAndFile = value.split(":");
-                Files.copy(resolve(nameAndFile[1]), credentials.resolve(nameAndFile[0]));
+                boolean hasDefault = unit.contains("\nSetCredential=" + nameAndFile[0] + ":");
+                if (!hasDefault || Files.exists(resolve(nameAndFile[1]))) {
+                    Files.copy(resolve(nameAndFile[1]), credentials.resolve(nameAndFile[0]));
+                }
+            } else if (line.startsWith("SetCredential=")) {
+                String[] nameAndDefault = value.split(":", 2);
+                if (Files.notExists(credentials.resolve(nameAndDefault[0]))) {
+                    Files.writeString(credentials.resolve(nameAndDefault[0]), nameAndDefault[1]);
+                }
             } else if (line.startsWith("Environment=")) {
                 String[] nameAndValue = value.replace("\"", "").split("=", 2);
                 builder.environment().put(nameAndValue[0], nameAndValue[1]);

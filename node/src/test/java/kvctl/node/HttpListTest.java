@@ -180,7 +180,8 @@ final class HttpListTest {
                 stalled.get(i).sendBytes(TestCluster.utf8Bytes("GET /v1/keys HTTP/1.0\r\n\r\n"));
             }
             MemoryBudget budget = loaded.memoryBudget(1);
-            await().atMost(Duration.ofMinutes(1)).until(() -> budget.share(Share.RESPONSES).peakBytes() > 16 << 20);
+            await().atMost(Duration.ofMinutes(1))
+                    .until(() -> budget.share(Share.RESPONSES).peakBytes() > 16 << 20);
             // Some of these clients are still waiting for memory.
             for (RawClient each : stalled) {
                 each.close();

@@ -59,22 +59,21 @@ public final class AccessPolicy {
     /**
      * Reads the token files in a directory. If there is no data token file, clients get the data role without a token.
      *
-     * @throws IOException if the admin token file is missing, if one of the files contains no token, or if a read token
-     *     is also in another file
+     * @throws IOException if the admin token file is missing, if it or the data token file contains no token, or if a
+     *     read token is also in another file
      */
     public static AccessPolicy readTokenFiles(Path directory) throws IOException {
+        Path dataFile = directory.resolve(DATA_TOKEN_FILE);
+        Path readFile = directory.resolve(READ_TOKEN_FILE);
         return fromTokens(
-                readRequiredFile(directory.resolve(ADMIN_TOKEN_FILE)),
-                readOptionalFile(directory.resolve(DATA_TOKEN_FILE)),
-                readOptionalFile(directory.resolve(READ_TOKEN_FILE)));
+                readTokens(directory.resolve(ADMIN_TOKEN_FILE)),
+                Files.notExists(dataFile, LinkOption.NOFOLLOW_LINKS) ? "" : readTokens(dataFile),
+                // This file may be empty, because that grants nothing. The systemd unit relies on it.
+                Files.notExists(readFile, LinkOption.NOFOLLOW_LINKS) ? "" : AccessTokenParser.readFile(readFile));
     }
 
-    private static String readRequiredFile(Path file) throws IOException {
+    private static String readTokens(Path file) throws IOException {
         return AccessTokenParser.requireToken(file.toString(), AccessTokenParser.readFile(file));
-    }
-
-    private static String readOptionalFile(Path file) throws IOException {
-        return Files.notExists(file, LinkOption.NOFOLLOW_LINKS) ? "" : readRequiredFile(file);
     }
 
     /**

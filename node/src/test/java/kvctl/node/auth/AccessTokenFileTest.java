@@ -39,6 +39,16 @@ final class AccessTokenFileTest {
     }
 
     @Test
+    void readTokenFileWithoutATokenGrantsNothing(@TempDir Path directory) throws IOException {
+        Files.writeString(directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "admin");
+        Files.writeString(directory.resolve(AccessPolicy.DATA_TOKEN_FILE), "data");
+        Files.writeString(directory.resolve(AccessPolicy.READ_TOKEN_FILE), "# none");
+        AccessPolicy access = AccessPolicy.readTokenFiles(directory);
+        assertThat(access.roleOf("")).isEqualTo(AccessPolicy.Role.NOBODY);
+        assertThat(access.roleOf("# none")).isEqualTo(AccessPolicy.Role.NOBODY);
+    }
+
+    @Test
     void readTokenThatIsAlsoInAnotherFileIsRejected() throws IOException {
         assertThatIOException()
                 .isThrownBy(() -> AccessPolicy.fromTokens("admin", "data\nshared", "read\nshared"))

@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
 import kvctl.node.topology.Topology;
 
 /**
@@ -36,7 +35,13 @@ public final class SystemdExporter {
             NotifyAccess=all
             ExecStart=/usr/local/bin/kvctl node run --topology /etc/kvctl/topology.yaml --node %%i \\
                 --data /var/lib/kvctl/%%i --tls ${CREDENTIALS_DIRECTORY} --tokens ${CREDENTIALS_DIRECTORY}
-            %3$s
+            LoadCredential=ca.pem:/etc/kvctl/certs/ca.pem
+            LoadCredential=%%i.pem:/etc/kvctl/certs/%%i.pem
+            LoadCredential=%%i-key.pem:/etc/kvctl/certs/%%i-key.pem
+            LoadCredential=admin.token:/etc/kvctl/certs/admin.token
+            LoadCredential=data.token:/etc/kvctl/certs/data.token
+            LoadCredential=read.token:/etc/kvctl/certs/read.token
+            SetCredential=read.token:# This default makes the file optional.
             Restart=on-failure
             RestartSec=2
             TimeoutStopSec=30
@@ -73,14 +78,11 @@ public final class SystemdExporter {
     private SystemdExporter() {}
 
     /** Returns the files for a topology whose nodes already have their hosts. */
-    static DeploymentBundle render(Topology topology, boolean hasReadToken) {
+    static DeploymentBundle render(Topology topology) {
         Topology.Node first = topology.present().get(0);
         Map<String, String> files = new LinkedHashMap<>();
         files.put(DeploymentBundle.TOPOLOGY_FILE, topology.toYaml());
-        String credentials = DeploymentBundle.secretFileNames("%i", hasReadToken).stream()
-                .map(file -> "LoadCredential=" + file + ":/etc/kvctl/certs/" + file)
-                .collect(Collectors.joining("\n"));
-        files.put(UNIT_FILE, UNIT_TEMPLATE.formatted(topology.cluster(), first.name(), credentials));
+        files.put(UNIT_FILE, UNIT_TEMPLATE.formatted(topology.cluster(), first.name()));
         List<String> steps = new ArrayList<>(List.of(
                 "kvctl cluster certs -f DIR/topology.yaml",
                 "then do the following for each node on its machine, shown here for " + first.name() + " on "
@@ -88,7 +90,7 @@ public final class SystemdExporter {
                 "  copy kvctl to /usr/local/bin, and DIR/" + DeploymentBundle.TOPOLOGY_FILE + " and DIR/" + UNIT_FILE
                         + " to /etc/kvctl",
                 "  copy only these from DIR/certs to /etc/kvctl/certs: "
-                        + String.join(" ", DeploymentBundle.secretFileNames(first.name(), hasReadToken))));
+                        + String.join(" ", DeploymentBundle.secretFileNames(first.name(), true))));
         startCommands(first.name()).forEach(command -> steps.add("  " + command));
         return new DeploymentBundle(files, false, steps);
     }

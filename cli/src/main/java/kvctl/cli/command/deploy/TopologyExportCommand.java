@@ -199,17 +199,17 @@ public final class TopologyExportCommand implements Callable<Integer> {
         return switch (platform) {
             case COMPOSE -> ComposeExporter.export(topology);
             case K8S -> KubernetesExporter.export(topology, namespace == null ? "default" : namespace);
-            case SYSTEMD -> SystemdExporter.render(HostAssigner.assignHosts(topology, hosts), true);
+            case SYSTEMD -> SystemdExporter.render(HostAssigner.assignHosts(topology, hosts));
         };
     }
 
     private DeploymentBundle exportExisting(Topology topology) {
-        // The platforms do not start a node if a secret is missing, and a deployed cluster may have no read token.
+        // A container does not start if one of its secrets is missing, and a deployed cluster may have no read token.
         boolean hasReadToken = Files.exists(file.resolveSibling("certs").resolve(AccessPolicy.READ_TOKEN_FILE));
         return switch (platform) {
             case COMPOSE -> ComposeExporter.render(topology, hasReadToken);
             case K8S -> KubernetesExporter.render(topology, hasReadToken);
-            case SYSTEMD -> SystemdExporter.render(topology, hasReadToken);
+            case SYSTEMD -> SystemdExporter.render(topology);
         };
     }
 

@@ -59,8 +59,7 @@ class DeploymentBundleTest {
         assertThat(nodeAddresses(ComposeExporter.export(unusualNames))).containsExactly("My_db node-1:80", "b b:81");
         assertThat(nodeAddresses(KubernetesExporter.export(unusualNames, "shop")))
                 .containsExactly("kvctl-0 kvctl-0.kvctl.shop.svc:80", "kvctl-1 kvctl-1.kvctl.shop.svc:80");
-        assertThat(nodeAddresses(SystemdExporter.render(unusualNames, true)))
-                .containsExactly("My_db db1:80", "b db2:80");
+        assertThat(nodeAddresses(SystemdExporter.render(unusualNames))).containsExactly("My_db db1:80", "b db2:80");
     }
 
     @Test
@@ -69,8 +68,7 @@ class DeploymentBundleTest {
         for (DeploymentBundle bundle : List.of(
                 ComposeExporter.export(exampleTopology()),
                 KubernetesExporter.export(exampleTopology(), "shop"),
-                SystemdExporter.render(
-                        HostAssigner.assignHosts(exampleTopology(), List.of("n1=a", "n2=b", "n3=c")), true))) {
+                SystemdExporter.render(HostAssigner.assignHosts(exampleTopology(), List.of("n1=a", "n2=b", "n3=c"))))) {
             String text = bundle.files().get(DeploymentBundle.TOPOLOGY_FILE);
             assertThat(Topology.parse(DeploymentBundle.TOPOLOGY_FILE, text).nodes())
                     .noneMatch(node -> node.settings().faults());
@@ -198,7 +196,7 @@ class DeploymentBundleTest {
 
     @Test
     void unitFilePassesSystemdAnalyze() throws Exception {
-        String unit = SystemdExporter.render(exampleTopology(), true).files().get(SystemdExporter.UNIT_FILE);
+        String unit = SystemdExporter.render(exampleTopology()).files().get(SystemdExporter.UNIT_FILE);
         assertThat(unit).contains("/usr/local/bin/kvctl node run");
         writeFiles(Map.of(SystemdExporter.UNIT_FILE, unit.replace("/usr/local/bin/kvctl", "/bin/true")));
         assertThat(runToolOrSkip(

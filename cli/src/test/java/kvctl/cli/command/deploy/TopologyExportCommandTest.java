@@ -137,15 +137,16 @@ class TopologyExportCommandTest {
     @Test
     void existingClusterNeedsReadTokenOnlyIfItHasOne() throws Exception {
         Path file = Files.writeString(home.resolve("t.yaml"), "cluster: x\nnodes: { a: { host: db1 } }");
-        exportForSystemd("-f", file.toString(), "--existing");
-        assertThat(home.resolve("out-1/kvctl@.service")).content().doesNotContain("read.token");
+        String[] export = {"topology", "export", "-f", file.toString(), "--existing", "--format", "compose", "--out", ""
+        };
+        export[export.length - 1] = home.resolve("without").toString();
+        assertThat(kv.run(export)).as(kv.err()).isZero();
+        assertThat(home.resolve("without/compose.yaml")).content().doesNotContain("read.token");
 
         Files.writeString(Files.createDirectory(home.resolve("certs")).resolve("read.token"), "read");
-        exportForSystemd("-f", file.toString(), "--existing");
-        assertThat(home.resolve("out-2/kvctl@.service"))
-                .content()
-                .contains("\nLoadCredential=%i-key.pem:/etc/kvctl/certs/%i-key.pem\n")
-                .contains("\nLoadCredential=read.token:/etc/kvctl/certs/read.token\n");
+        export[export.length - 1] = home.resolve("with").toString();
+        assertThat(kv.run(export)).as(kv.err()).isZero();
+        assertThat(home.resolve("with/compose.yaml")).content().contains("certs/read.token");
     }
 
     @Test
