@@ -571,7 +571,8 @@ public record Topology(
 
     /** Returns true if all current nodes have the same host, and so share its CPUs. */
     public boolean isOnOneMachine() {
-        return present().stream().map(Node::host).distinct().count() == 1;
+        return FailureDomains.isOnOneHost(
+                present().stream().map(Node::toShardMapNode).toList());
     }
 
     /** Returns true if the nodes store their data in memory and lose it when they stop. */

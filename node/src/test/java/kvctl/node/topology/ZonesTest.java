@@ -70,4 +70,12 @@ class ZonesTest {
 
         assertThat(domains.domains()).hasSize(count).allMatch(domain -> domain.kind() == kind);
     }
+
+    @ParameterizedTest
+    @CsvSource({"localhost, 127.0.0.1, true", "db, DB, true", "db1, db2, false"})
+    void spellingsOfOneHostAreOneMachine(String first, String second, boolean isOneMachine) {
+        Topology topology = Topology.parse("t", "nodes: {n1: {host: %s}, n2: {host: %s}}".formatted(first, second));
+
+        assertThat(topology.isOnOneMachine()).isEqualTo(isOneMachine);
+    }
 }
