@@ -7,6 +7,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 import kvctl.node.control.DiskSpaceTracker;
+import kvctl.node.placement.LeaderPlanner;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -19,12 +20,6 @@ import org.jspecify.annotations.Nullable;
  * the node's event loop thread uses this class, except that any thread may call {@link #map} and {@link #hasLedSinceStartup}.
  */
 final class LeaderTracker {
-    /**
-     * The maximum number of entries by which the target of a leadership transfer may lag. The limit exists because
-     * proposals are blocked until the target has caught up.
-     */
-    private static final long MAX_TRANSFER_LAG_ENTRIES = 10_000;
-
     private final Topology.Node self;
     private final MultiRaft raft;
     private final DiskSpaceTracker watermarks;
@@ -165,8 +160,7 @@ final class LeaderTracker {
     boolean canTakeOver(
             RaftStatus status, RaftStatus.FollowerStatus peer, DiskSpaceTracker.Level requiredLevel, long replicaMs) {
         return isFollowerResponsive(peer, replicaMs)
-                && status.lastLogIndex() - peer.matchIndex() <= MAX_TRANSFER_LAG_ENTRIES
-                && peer.matchIndex() + 1 >= status.firstLogIndex()
+                && LeaderPlanner.isNearlyUpToDate(peer.matchIndex(), status.firstLogIndex(), status.lastLogIndex())
                 && watermarks.freeSpaceLevelOf(peer.nodeId()).compareTo(requiredLevel) <= 0;
     }
 

@@ -18,6 +18,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LeaderPlanner {
     /**
+     * The maximum number of entries by which the target of a leadership transfer may lag. The limit exists because
+     * proposals are blocked until the target has caught up.
+     */
+    private static final long MAX_TRANSFER_LAG_ENTRIES = 10_000;
+
+    /**
      * The current leadership of a group.
      *
      * @param candidateIds the nodes that may lead the group; the list is empty if the leader must stay
@@ -28,6 +34,14 @@ public final class LeaderPlanner {
     public record Transfer(int groupId, int fromNodeId, int toNodeId) {}
 
     private LeaderPlanner() {}
+
+    /**
+     * Returns whether a follower's log is recent enough for a leadership transfer: it lags by few entries, and needs no
+     * snapshot. The first and the last index are those of the leader's log.
+     */
+    public static boolean isNearlyUpToDate(long matchIndex, long firstLogIndex, long lastLogIndex) {
+        return lastLogIndex - matchIndex <= MAX_TRANSFER_LAG_ENTRIES && matchIndex + 1 >= firstLogIndex;
+    }
 
     /** Returns the transfers after which the leaders are balanced, with at most one for each group. */
     public static List<Transfer> plan(List<Leadership> current) {

@@ -15,9 +15,6 @@ import kvctl.protocol.ShardMap;
 
 /** Spreads the leaders of the data groups evenly over the nodes for {@code rebalance}, without pinning them. */
 final class LeaderBalancer {
-    /** The number of entries that a follower may lag behind and still take over at once. */
-    private static final long MAX_LAG_ENTRIES = 10_000;
-
     /** A transfer can fail, and the controller may move leaders at the same time, so the plan is computed again. */
     private static final int MAX_ROUNDS = 3;
 
@@ -144,10 +141,10 @@ final class LeaderBalancer {
         }
         return nodeId == leader.leaderId()
                 || replica.is(Role.FOLLOWER)
-                        && !leader.owesSnapshot(nodeId)
                         && leader.peers().stream()
                                 .anyMatch(peer -> peer.nodeId() == nodeId
                                         && peer.alive()
-                                        && leader.lastLogIndex() - peer.matchIndex() <= MAX_LAG_ENTRIES);
+                                        && LeaderPlanner.isNearlyUpToDate(
+                                                peer.matchIndex(), leader.firstLogIndex(), leader.lastLogIndex()));
     }
 }
