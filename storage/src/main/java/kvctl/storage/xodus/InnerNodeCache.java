@@ -102,7 +102,7 @@ final class InnerNodeCache {
             end += ring.length - entry;
             entry = 0;
         }
-        // The record is copied first, because the header may overwrite it if the source is the ring itself.
+        // If the source is the ring itself, the two ranges may overlap, which arraycopy allows.
         System.arraycopy(source, sourceOffset, ring, entry + HEADER_BYTES, length);
         LONG.set(ring, entry, address);
         SHORT.set(ring, entry + Long.BYTES, (short) length);
