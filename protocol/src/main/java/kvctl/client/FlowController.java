@@ -40,7 +40,10 @@ final class FlowController {
         return call.internal || call.isUrgent;
     }
 
-    /** Returns whether another large write may be sent. One that waits in the socket would delay small requests. */
+    /**
+     * Returns whether another large write may be sent. A large write that is queued in the socket would delay small
+     * requests.
+     */
     static boolean hasCapacityForLargeWrite(NodeQueue queue) {
         return queue.pendingLargeBytes < LARGE_WRITE_WINDOW_BYTES;
     }
