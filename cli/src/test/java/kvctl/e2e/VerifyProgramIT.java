@@ -103,7 +103,9 @@ final class VerifyProgramIT {
         "none, Operations Concurrent Restart Unreliable Snapshot",
         "none, IsolatedLeader PausedLeader EvenSplit DelayedAppend DelayedAck DeposedLeader DivergentLog",
         "none, Figure8 LeaderCrash LostVoteRequests StaleCandidate TwoCandidates VoteAfterRestart DelayedVote",
-        "envelope+forwards+pre-vote+snapshots, Figure8 TwoCandidates VoteAfterRestart DelayedVote Snapshot"
+        "envelope+forwards+pre-vote+snapshots, Figure8 TwoCandidates VoteAfterRestart DelayedVote Snapshot",
+        "commits-on-progress, EarlierTermAck",
+        "no-op+pre-vote, EarlierTermAck"
     })
     void correctProgramPasses(String style, String scenarios) throws Exception {
         assertThat(grade(programWith(style), scenarios).assertSuccess().out().replaceAll("\\s", ""))
@@ -115,6 +117,8 @@ final class VerifyProgramIT {
     @ParameterizedTest
     @CsvSource({
         "commits-earlier-terms, Figure8",
+        "checks-term-of-last-entry, EarlierTermAck",
+        "checks-term-of-last-entry+commits-on-progress+pre-vote, EarlierTermAck",
         "forgets-its-vote, VoteAfterRestart",
         "votes-twice, TwoCandidates",
         "votes-for-longest-log, DivergentLog",

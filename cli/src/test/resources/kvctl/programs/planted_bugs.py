@@ -15,7 +15,12 @@ from typing import Any
 sys.dont_write_bytecode = True
 from mistakes import CommitsEarlierTerms, ForgetsItsVote, ReadsWithoutQuorum  # noqa: E402
 from raft import Body, Raft  # noqa: E402
-from raft_styles import Envelope, Forwards, PreVote, Rpc, Snapshots  # noqa: E402
+from raft_styles import CommitsOnProgress, Envelope, Forwards, NoOp, PreVote, Rpc, Snapshots  # noqa: E402
+
+
+class ChecksTermOfLastEntry(Raft):
+    def may_commit(self, index: int) -> bool:
+        return super().may_commit(len(self.log) - 1)
 
 
 class VotesTwice(Raft):
@@ -124,9 +129,12 @@ VARIANTS = {
     "forwards": Forwards,
     "envelope": Envelope,
     "rpc": Rpc,
+    "no-op": NoOp,
+    "commits-on-progress": CommitsOnProgress,
     "snapshots": Snapshots,
     "hides-its-term": HidesItsTerm,
     "commits-earlier-terms": CommitsEarlierTerms,
+    "checks-term-of-last-entry": ChecksTermOfLastEntry,
     "forgets-its-vote": ForgetsItsVote,
     "reads-without-quorum": ReadsWithoutQuorum,
     "votes-twice": VotesTwice,

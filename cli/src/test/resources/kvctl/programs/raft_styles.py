@@ -93,6 +93,28 @@ class Rpc(Raft):
         super().receive(message)
 
 
+class NoOp(Raft):
+    """Appends an entry without an effect at the start of its term (§8)."""
+
+    def on_vote(self, sender: str, body: Body) -> None:
+        super().on_vote(sender, body)
+        if self.role == "leader" and self.log[-1][0] != self.term:
+            self.set_log(len(self.log), [[self.term, ["read", None]]])
+
+
+class CommitsOnProgress(Raft):
+    """Applies the commit rule only when an acknowledgement raises a follower's match index."""
+
+    def advance_commit(self) -> None:
+        pass
+
+    def on_appended(self, sender: str, body: Body) -> None:
+        before = dict(self.match_index)
+        super().on_appended(sender, body)
+        if self.match_index != before:
+            super().advance_commit()
+
+
 class Snapshots(Raft):
     """Sends its keys to a follower that is too far behind. The log is not compacted, so it is sent along with them."""
 

@@ -3,10 +3,15 @@ package kvctl.cli.program.grader;
 import static kvctl.cli.program.grader.ProgramScenario.Requirement.RAFT_MESSAGES;
 
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntSupplier;
 import kvctl.cli.program.grader.Elections.Roles;
 import kvctl.cli.program.grader.ScenarioClient.Attempt;
 import kvctl.cli.program.grader.ScenarioNetwork.Action;
+import kvctl.cli.program.grader.ScenarioNetwork.Message;
+import kvctl.cli.program.grader.ScenarioNetwork.Rule;
+import kvctl.cli.verify.harness.CaseSkippedException;
 
 /** The scenarios for the rules of log replication and of reads. Sections (§) refer to the Raft paper. */
 final class ReplicationScenarios {
@@ -17,6 +22,9 @@ final class ReplicationScenarios {
      * The number of appends that a leader gets to find a follower's last matching entry, send the next, and commit it.
      */
     private static final int APPENDS_TO_REPLICATE = 5;
+
+    /** The time that a leader gets to append a write while a reply is held. It is shorter than usual RPC timeouts. */
+    private static final long APPEND_WRITE_MS = 50;
 
     private ReplicationScenarios() {}
 
@@ -67,6 +75,12 @@ final class ReplicationScenarios {
                         3,
                         "An entry from an earlier term is not committed by counting its replicas (§5.4.2).",
                         ReplicationScenarios::figure8,
+                        RAFT_MESSAGES),
+                new ProgramScenario(
+                        "EarlierTermAck",
+                        3,
+                        "An acknowledgement that covers only entries from earlier terms commits nothing (§5.4.2).",
+                        ReplicationScenarios::earlierTermAck,
                         RAFT_MESSAGES));
     }
 
@@ -203,17 +217,87 @@ final class ReplicationScenarios {
      */
     private static void figure8(ScenarioContext context) {
         Roles roles = Elections.startCluster(context);
-        String rival = roles.firstFollower();
         String voter = roles.secondFollower();
+        createConflictingEntries(context, roles);
+        Elections.elect(context, roles.leader(), voter, Action.DELIVER);
+        Elections.awaitAppends(context, roles.leader(), voter, APPENDS_TO_REPLICATE);
+        overwriteOldEntry(context, roles);
+    }
+
+    /**
+     * Follows {@link #figure8}, except that the leader appends an entry of its own term before the old entry is
+     * acknowledged. No other node receives the new entry. If the leader sends a no-op entry along with the old one, the
+     * commit is legitimate and the rival loses the last election.
+     */
+    private static void earlierTermAck(ScenarioContext context) {
+        Roles roles = Elections.startCluster(context);
+        ScenarioNetwork network = context.network();
+        String leader = roles.leader();
+        String voter = roles.secondFollower();
+        electAndHoldAcknowledgement(context, leader, voter, createConflictingEntries(context, roles));
+        context.logStep("drop the appends of %s", leader);
+        network.setRule(message -> message.isOnLink(voter, leader) ? Action.HOLD : Action.DROP);
+        // Reading one more key could cause a snapshot, which would replace the leader's wrong state.
+        context.logRequest(context.client()
+                .write(leader, context.scratchKey(), context.client().newValue()));
+        context.sleep(APPEND_WRITE_MS);
+        context.logStep("deliver the held replies to %s", leader);
+        Rule onlyReplies = message -> message.isOnLink(voter, leader) ? Action.DELIVER : Action.DROP;
+        network.setRule(onlyReplies);
+        network.store().release(onlyReplies);
+        // Some programs advance the commit index only when they send heartbeats.
+        Elections.awaitAppends(context, leader, voter, 2);
+        overwriteOldEntry(context, roles);
+    }
+
+    /**
+     * Makes a node the leader again, and holds the voter's replies from the first append that contains the old entry.
+     * The replies before it must arrive, because a rejection is what makes the leader send that entry. If the key is not
+     * visible in the appends, only the replies to later heartbeats are held.
+     */
+    private static void electAndHoldAcknowledgement(ScenarioContext context, String leader, String voter, String key) {
+        ScenarioNetwork network = context.network();
+        int winsBefore = network.countElectionsWon(leader);
+        Message append = new Message(leader, voter, MessageRole.APPEND);
+        AtomicInteger appends = new AtomicInteger();
+        AtomicBoolean isEntrySent = new AtomicBoolean();
+        network.setObserver((message, body) -> {
+            if (message.equals(append)
+                    && network.countElectionsWon(leader) > winsBefore
+                    && (body.toString().contains(key) || appends.incrementAndGet() > APPENDS_TO_REPLICATE)) {
+                isEntrySent.set(true);
+            }
+        });
+        context.logStep("let only %s collect votes, from %s, and hold the acknowledgement of %s", leader, voter, key);
+        Rule onlyLeader = Elections.allowOnlyCandidate(leader, voter, Action.DELIVER);
+        network.setRule(message ->
+                isEntrySent.get() && message.isOnLink(voter, leader) ? Action.HOLD : onlyLeader.decide(message));
+        if (!context.await(() -> network.countElectionsWon(leader) > winsBefore, context.progressLimitMs())) {
+            throw new CaseSkippedException("kvctl could not make a chosen node the leader");
+        }
+        context.logStep("%s is elected", leader);
+        context.await(network.store()::hasHeldMessages, 2 * APPENDS_TO_REPLICATE * context.graceMs());
+    }
+
+    /**
+     * Gives the leader an entry that no other node has, and the first follower (the rival) an entry from a later term
+     * at the same index. Returns the key of the leader's entry.
+     */
+    private static String createConflictingEntries(ScenarioContext context, Roles roles) {
+        String rival = roles.firstFollower();
         Elections.awaitAppends(context, roles.leader(), rival, 2);
         context.logStep("drop all messages");
         context.network().setRule(ScenarioNetwork.DISCONNECTED);
-        context.startWrite(roles.leader());
-        Elections.elect(context, rival, voter, Action.DROP);
+        Attempt write = context.startWrite(roles.leader());
+        Elections.elect(context, rival, roles.secondFollower(), Action.DROP);
         context.startWrite(rival);
-        Elections.elect(context, roles.leader(), voter, Action.DELIVER);
-        Elections.awaitAppends(context, roles.leader(), voter, APPENDS_TO_REPLICATE);
-        Elections.attemptElection(context, rival, voter);
+        return write.call().key();
+    }
+
+    /** Lets the rival overwrite the leader's entry if it can win, and reads the state machines of both nodes. */
+    private static void overwriteOldEntry(ScenarioContext context, Roles roles) {
+        String rival = roles.firstFollower();
+        Elections.attemptElection(context, rival, roles.secondFollower());
         context.readAllKeys(context.partition(roles.followers()));
         Elections.readStateOf(context, roles.leader(), rival);
     }
