@@ -244,6 +244,24 @@ final class SecurityIT {
     }
 
     @Test
+    void containersOfAnExistingClusterNeedTheReadTokenOnlyIfItHasOne() throws Exception {
+        Files.writeString(temp.resolve("t.yaml"), "cluster: x\nnodes: { a: { host: db1 } }");
+        assertThat(exportExistingForCompose("without")).content().doesNotContain("read.token");
+
+        Files.writeString(Files.createDirectory(temp.resolve("certs")).resolve("read.token"), "read");
+        assertThat(exportExistingForCompose("with")).content().contains("certs/read.token");
+    }
+
+    private Path exportExistingForCompose(String directory) throws Exception {
+        Path out = temp.resolve(directory);
+        String topology = temp.resolve("t.yaml").toString();
+        otherUser
+                .run("topology", "export", "-f", topology, "--existing", "--format", "compose", "--out", out.toString())
+                .assertSuccess();
+        return out.resolve("compose.yaml");
+    }
+
+    @Test
     void unprotectedPublicAddressRequiresInsecureOption() throws Exception {
         Path topology = temp.resolve("open.yaml");
         Files.writeString(

@@ -135,21 +135,6 @@ class TopologyExportCommandTest {
     }
 
     @Test
-    void existingClusterNeedsReadTokenOnlyIfItHasOne() throws Exception {
-        Path file = Files.writeString(home.resolve("t.yaml"), "cluster: x\nnodes: { a: { host: db1 } }");
-        String[] export = {"topology", "export", "-f", file.toString(), "--existing", "--format", "compose", "--out", ""
-        };
-        export[export.length - 1] = home.resolve("without").toString();
-        assertThat(kv.run(export)).as(kv.err()).isZero();
-        assertThat(home.resolve("without/compose.yaml")).content().doesNotContain("read.token");
-
-        Files.writeString(Files.createDirectory(home.resolve("certs")).resolve("read.token"), "read");
-        export[export.length - 1] = home.resolve("with").toString();
-        assertThat(kv.run(export)).as(kv.err()).isZero();
-        assertThat(home.resolve("with/compose.yaml")).content().contains("certs/read.token");
-    }
-
-    @Test
     void topologyFileIsExportedUnchanged() throws Exception {
         Path file = Files.writeString(
                 home.resolve("t.yaml"),
