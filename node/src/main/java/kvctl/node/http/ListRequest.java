@@ -18,7 +18,6 @@ import org.jspecify.annotations.Nullable;
  * @param lastKey the last key of the previous page, or null for the first page
  * @param limit the maximum number of keys in the page
  */
-@SuppressWarnings("ArrayRecordComponent") // Requests are never compared.
 record ListRequest(byte[] prefix, byte @Nullable [] lastKey, int limit, boolean isKeysOnly) {
     static final List<String> PARAMETERS = List.of("prefix", "cursor", "limit", "keys-only");
 

@@ -17,7 +17,6 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The complete list of a node's HTTP routes, with their paths and methods. */
-@SuppressWarnings("ImmutableEnumChecker") // The lists of methods are unmodifiable.
 enum Route {
     GET_KEY("/get", GET, HEAD),
     SET_KEY("/set", GET, POST),
