@@ -119,12 +119,12 @@ final class NodeStatusReporter {
                     case COMMAND ->
                         groupId == ShardMap.CONTROLLER ? "map" : LogCommandFormatter.summarize(entry.command());
                 };
-                boolean isRefused = machine != null && machine.writes().hasConditionFailed(entry.index());
-                texts.add(new EntryText(
-                        groupId,
-                        entry.index(),
-                        entry.term(),
-                        isRefused ? text + LogCommandFormatter.REFUSED_SUFFIX : text));
+                if (machine != null && machine.writes().hasConditionFailed(entry.index())) {
+                    text += LogCommandFormatter.REFUSED_SUFFIX;
+                } else if (machine != null && machine.writes().isDuplicateAppend(entry.index())) {
+                    text += LogCommandFormatter.DUPLICATE_SUFFIX;
+                }
+                texts.add(new EntryText(groupId, entry.index(), entry.term(), text));
             }
         }
         return texts;

@@ -61,6 +61,9 @@ public final class WriteApplier {
     /** The log indexes of recent writes whose condition failed, each stored at its value modulo the array's length. */
     private final long[] failedConditionIndexes = new long[Limits.MAX_ENTRY_SUMMARIES];
 
+    /** The log indexes of recent appends that were duplicates, stored like {@link #failedConditionIndexes}. */
+    private final long[] duplicateAppendIndexes = new long[Limits.MAX_ENTRY_SUMMARIES];
+
     /** The term of the entry that is being applied. */
     private long term;
 
@@ -192,6 +195,7 @@ public final class WriteApplier {
             if (cached != null && !fingerprints.matchesCachedWrite(command, cached)) {
                 return REQUEST_ID_REUSED;
             } else if (cached != null) {
+                recordDuplicate(index, command);
                 return cached.toResponse(groupId);
             }
         }
@@ -279,6 +283,17 @@ public final class WriteApplier {
      */
     public boolean hasConditionFailed(long index) {
         return failedConditionIndexes[(int) (index % failedConditionIndexes.length)] == index;
+    }
+
+    private void recordDuplicate(long index, DeduplicatedCommand command) {
+        if (command instanceof WriteCommand write && write.write().op() == Op.APPEND) {
+            duplicateAppendIndexes[(int) (index % duplicateAppendIndexes.length)] = index;
+        }
+    }
+
+    /** Returns whether this process has recently skipped the entry at the index as the retry of an append. */
+    public boolean isDuplicateAppend(long index) {
+        return duplicateAppendIndexes[(int) (index % duplicateAppendIndexes.length)] == index;
     }
 
     /** Estimates the size of the rows that applying a write, transaction or restore would read now. */

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import java.util.stream.IntStream;
+import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Request;
@@ -52,7 +53,9 @@ class PutBatcherTest {
                 new Request.Append(nextRequestId(), bytes("a"), bytes("2")),
                 put("c", "1"),
                 new Request.Delete(nextRequestId(), bytes("c")));
-        assertThat(node.lastEntryTexts(4)).containsExactly("2 puts", "a+=2", "c=1", "delete c");
+        assertThat(node.lastEntryTexts(4))
+                .extracting(LogCommandFormatter::toStableSummary)
+                .containsExactly("2 puts", "a+=2", "c=1", "delete c");
     }
 
     @Test

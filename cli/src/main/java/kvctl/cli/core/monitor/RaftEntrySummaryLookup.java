@@ -31,7 +31,7 @@ public final class RaftEntrySummaryLookup {
                         RaftEntrySummaryLookup::moreDetailed));
     }
 
-    /** Chooses between two texts of one entry. Only a node that has applied the entry can add that it was refused. */
+    /** Chooses between two texts of one entry. Only a node that has applied the entry can add its outcome. */
     static String moreDetailed(String one, String other) {
         return other.length() > one.length() ? other : one;
     }

@@ -13,6 +13,7 @@ import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.EventFormatter;
 import kvctl.cli.core.monitor.RaftEntrySummaryLookup;
 import kvctl.cli.core.monitor.ReplicaLogComparison;
+import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -229,6 +230,6 @@ final class LessonAssertion {
                 .mapToObj(back -> texts.textAt(replica, replica.lastIndex() - back))
                 .filter(each -> each != null && each.startsWith(LessonVariables.LESSON_KEY))
                 .limit(1)
-                .anyMatch(text::equals);
+                .anyMatch(each -> text.equals(LogCommandFormatter.toStableSummary(each)));
     }
 }

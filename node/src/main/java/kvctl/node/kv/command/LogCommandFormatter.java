@@ -16,6 +16,13 @@ public final class LogCommandFormatter {
      */
     public static final String REFUSED_SUFFIX = " (refused: condition failed)";
 
+    /** Follows the request id of an append that was not applied, because an earlier entry had the same id. */
+    public static final String DUPLICATE_SUFFIX = " (duplicate: skipped)";
+
+    /** Matches the end of an append's summary. Like {@link #REFUSED_SUFFIX}, it is too long to be part of a value. */
+    private static final Pattern REQUEST_ID =
+            Pattern.compile(" \\(sent with request id [0-9a-f]+-[0-9a-f]+-[0-9a-f]+\\)( \\(duplicate: skipped\\))?$");
+
     /** Matches {@code if KEY vN} at the end of a transaction's summary, but not the {@code if vN} of a CAS. */
     private static final Pattern VERSION_CONDITION = Pattern.compile("( if .+)(?<! if) v\\d+$");
 
@@ -32,7 +39,7 @@ public final class LogCommandFormatter {
     private LogCommandFormatter() {}
 
     /**
-     * Returns a summary of an encoded command that is safe to print, such as {@code city=Delhi}, {@code log+=x},
+     * Returns a summary of an encoded command that is safe to print, such as {@code city=Delhi},
      * {@code delete city} or {@code freeze shard 3}.
      */
     public static String summarize(byte[] command) {
@@ -57,15 +64,23 @@ public final class LogCommandFormatter {
                 .write());
     }
 
-    /** Returns a summary of a single write, such as {@code city=Delhi} or {@code delete city}. */
+    /**
+     * Returns a summary of a single write, such as {@code city=Delhi} or {@code delete city}. An append includes its
+     * request id, because nothing else tells a retry from a second append.
+     */
     public static String summarize(Request.Write write) {
         String key = abbreviate(write.key(), MAX_KEY_BYTES);
         return switch (write.op()) {
             case DELETE -> "delete " + key;
-            case APPEND -> key + "+=" + abbreviate(write.value(), MAX_VALUE_BYTES);
+            case APPEND -> key + "+=" + abbreviate(write.value(), MAX_VALUE_BYTES) + describeRequestId(write.tag());
             case CAS -> key + "=" + abbreviate(write.value(), MAX_VALUE_BYTES) + " if v" + write.expectedVersion();
             default -> key + "=" + abbreviate(write.value(), MAX_VALUE_BYTES);
         };
+    }
+
+    private static String describeRequestId(Request.Tag tag) {
+        return " (sent with request id " + Long.toHexString(tag.sessionMs()) + "-"
+                + Long.toHexString(tag.sessionRandom()) + "-" + Long.toHexString(tag.seq()) + ")";
     }
 
     /**
@@ -88,13 +103,13 @@ public final class LogCommandFormatter {
     }
 
     /**
-     * Converts a summary to the stable form that scripts read, which omits the refusal of a write and the version that
-     * a transaction expects.
+     * Converts a summary to the stable form that scripts read, which omits the refusal of a write, the request id of
+     * an append and the version that a transaction expects.
      */
     public static String toStableSummary(String summary) {
         String withoutRefusal = summary.endsWith(REFUSED_SUFFIX)
                 ? summary.substring(0, summary.length() - REFUSED_SUFFIX.length())
-                : summary;
+                : REQUEST_ID.matcher(summary).replaceFirst("");
         return VERSION_CONDITION.matcher(withoutRefusal).replaceFirst("$1 …");
     }
 

@@ -25,7 +25,7 @@ final class LogCommandFormatterTest {
     @Test
     void eachCommandHasShortSummary() {
         assertThat(summarize(Op.PUT, "city", "Delhi")).isEqualTo("city=Delhi");
-        assertThat(summarize(Op.APPEND, "log", "x")).isEqualTo("log+=x");
+        assertThat(summarize(Op.APPEND, "log", "x")).isEqualTo("log+=x (sent with request id 1-2-3)");
         assertThat(summarize(Op.DELETE, "city", "")).isEqualTo("delete city");
         assertThat(summarize(Op.CAS, "city", "Agra")).isEqualTo("city=Agra if v7");
         assertThat(LogCommandFormatter.summarize(
@@ -50,6 +50,16 @@ final class LogCommandFormatterTest {
                 .isEqualTo("city=Agra if v7");
         assertThat(LogCommandFormatter.toStableSummary("a=ask if late if v7")).isEqualTo("a=ask if late if v7");
         assertThat(LogCommandFormatter.toStableSummary("api=kvctl v2")).isEqualTo("api=kvctl v2");
+    }
+
+    @Test
+    void stableSummaryOmitsRequestIdOfAppend() {
+        String append = summarize(Op.APPEND, "log", "x");
+        assertThat(List.of(append, append + LogCommandFormatter.DUPLICATE_SUFFIX))
+                .extracting(LogCommandFormatter::toStableSummary)
+                .containsOnly("log+=x");
+        assertThat(LogCommandFormatter.toStableSummary("a=b (duplicate: skipped)"))
+                .isEqualTo("a=b (duplicate: skipped)");
     }
 
     @Test
