@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import kvctl.Chromium;
 import kvctl.cli.BuildArtifacts;
 import org.junit.jupiter.api.AfterAll;
@@ -55,12 +56,58 @@ final class RaftPictureIT {
         awaitCount(".note", "Agra is on 3 of 5 nodes, and not committed", 1);
         completeStepsUpTo(4);
         awaitCount(".entry:not(.past)", "Agra", 0);
-        awaitCount(".struck", "Agra", 2);
+        awaitCount(".badtext", "overwritten", 1);
+        String centre = "(box => box.x + box.width / 2)(%s.getBoundingClientRect())";
+        String survivor = centre.formatted(matching(".entry.past", "Agra") + "[0]");
+        page.awaitExpressionValue(
+                "[...document.querySelectorAll('#drawing .badtext')].map(each => Math.abs(%s - %s) < 3)"
+                        .formatted(centre.formatted("each"), survivor),
+                "true,true");
         completeStepsUpTo(5);
         awaitCount(".entry.open", "Agra", 3);
         completeStepsUpTo(6);
         awaitCount(".entry:not(.open)", "Agra", 4);
         awaitCount(".figure", "lost the election", 1);
+        awaitCount(".legend", "election timer", 1);
+        awaitCount(".legend", "knows no leader", 1);
+    }
+
+    @Test
+    void retryShowsLostResponseRequestIdsAndSkippedDuplicate() throws IOException {
+        begin("", "retry");
+        completeStepsUpTo(1);
+        awaitCount(".request", "reply lost", 1);
+        page.awaitExpressionValue("document.documentElement.scrollWidth <= innerWidth", "true");
+        awaitCount(".loss", "", 1);
+        awaitCount(".legend", "knows no leader", 0);
+        String id = page.evaluate("document.querySelector('.request').textContent.match(/id [\\w-]+/)[0]");
+        completeStepsUpTo(2);
+        awaitCount(".request", id, 2);
+        awaitCount(".entry", id, 10);
+        completeStepsUpTo(3);
+        awaitCount(".entry.duplicate", id + "skipped", 5);
+        awaitCount(".entry:not(.duplicate)", "lesson+=x", 10);
+        awaitCount(".entry:not(.duplicate)", id, 5);
+    }
+
+    @Test
+    void phoneShowsAllEntriesOfQuestionWithLegendAndWithoutEmptyColumns() throws IOException {
+        begin("", "overwritten");
+        completeStepsUpTo(2);
+        page.click(BrowserPage.buttonLookupScript("#choices", "Next"));
+        page.awaitExpressionValue(PROMPT, "guess");
+        page.resize(390, 664);
+        try {
+            page.awaitExpressionValue("document.body.classList.contains('phone')", "true");
+            awaitCount(".legend", "not committed", 1);
+            List.of("Agra", "Goa", "Kochi").forEach(value -> awaitCount(".entry.open", value, 2));
+            page.awaitExpressionValue(
+                    matching("text", "") + ".map(each => each.textContent).filter(text => /^\\d+$/.test(text))"
+                            + ".filter(index => !document.querySelector(`[data-index='${index}']`))",
+                    "");
+        } finally {
+            page.resize(1280, 720);
+        }
     }
 
     @Test
@@ -110,7 +157,11 @@ final class RaftPictureIT {
                       const view = new it.GroupView(svg, () => {});
                       view.draw(scene);
                       const requests = [{command: 'get a', reply: '1', state: 'ok', node: target.id}];
-                      it.drawClientOfGroup(new it.Layer(svg), {requests, tokens: []}, scene, 0);
+                      if (!rules.length) { // The arrow of a lost reply needs a second route.
+                        requests.unshift({command: 'append a x --request-id 1-2-3', reply: 'no reply', state: 'failed', node: target.id});
+                        scene.textOf = () => 'a+=x (sent with request id 1-2-3)';
+                      }
+                      it.drawClientOfGroup(new it.Layer(svg), {requests, earlierRequests: [], tokens: []}, scene, 0);
                       members.filter(node => node !== target)
                         .forEach(node => view.messages.showMessage(scene, target.id, node.id, rules.length ? 'vote?' : 'bench:000000052', 'real'));
                       const problems = svg.querySelector('.arrow') ? %s(svg, 20) : 'no arrow';
@@ -154,9 +205,11 @@ final class RaftPictureIT {
 
     /** Waits until the drawing has a number of elements that match a CSS selector and contain a text. */
     private static void awaitCount(String selector, String text, int count) {
-        page.awaitExpressionValue(
-                "[...document.querySelectorAll('#drawing %s')].filter(each => each.textContent.includes('%s')).length"
-                        .formatted(selector, text),
-                Integer.toString(count));
+        page.awaitExpressionValue(matching(selector, text) + ".length", Integer.toString(count));
+    }
+
+    private static String matching(String selector, String text) {
+        return "[...document.querySelectorAll('#drawing %s')].filter(each => each.textContent.includes('%s'))"
+                .formatted(selector, text);
     }
 }

@@ -166,12 +166,14 @@ final class VisualizationIT {
         page.click("document.getElementById('lessons')");
         page.click(buttonLookupScript("#menu", "A lost response"));
         page.click(buttonLookupScript("#choices", "Next"));
+        page.awaitExpressionValue("document.getElementById('slow').ariaPressed", "false");
         page.click("document.getElementById('slow')");
         awaitCommandDone(page, "slow");
         page.click(buttonLookupScript("#choices", "2  xx"));
         page.awaitExpressionValue(message + ".split('.')[0]", "Not quite");
         page.awaitExpressionValue("document.querySelector('#choices .right').textContent", "1  x");
-        page.awaitExpressionValue(jsLogEntriesWithText("lesson+=x") + ".length", "6");
+        page.awaitExpressionValue(jsLogEntriesWithText("lesson+=x") + ".length", "3");
+        page.awaitExpressionValue(jsLogEntriesWithText("skipped") + ".length", "3");
         page.click(buttonLookupScript("#choices", "Next"));
         assertThat(page.evaluate("fetch('run', {method: 'POST', body: 'put lesson other'}).then(answer => answer.ok)"))
                 .isEqualTo("true");
@@ -206,7 +208,7 @@ final class VisualizationIT {
         page.awaitExpressionValue("!!document.querySelector('.entry .holds')", "true");
         assertThat(page.evaluate("document.getElementById('slow').offsetWidth")).isEqualTo("0");
         String texts = page.evaluate("import('./picture.js').then(it => Object.values(it.current().moment.entries))");
-        assertThat(texts).contains("lesson+=x").doesNotContain("key1", "key2");
+        assertThat(texts).contains("lesson+=x (sent with request id ").doesNotContain("key1", "key2");
     }
 
     /** Returns the name of the node that the web UI shows as the leader, waiting if there is briefly none. */

@@ -17,7 +17,7 @@ import kvctl.text.Bytes;
 final class RaftGroupCommandRunner extends SimulatedCommandRunner {
     private static final List<String> COMMANDS =
             List.of("put", "append", "delete", "get", "campaign", "transfer", "log", "clog", "drop-message");
-    private static final List<String> OPTIONS = List.of("--timeout", "--ack", "--read", "--from");
+    private static final List<String> OPTIONS = List.of("--timeout", "--ack", "--read", "--from", "--request-id");
 
     private final SimulatedRaftGroup group;
     private final SimulatedGroupClient client;
@@ -61,13 +61,14 @@ final class RaftGroupCommandRunner extends SimulatedCommandRunner {
 
     private PendingCommand startWrite(Op op, CommandArguments args, long timeoutMs) {
         boolean leaderAckOnly = args.takeChoice("--ack", "leader", "quorum");
+        String requestId = args.takeOption("--request-id");
         List<String> operands =
                 op.hasValue() ? args.operands(2, 2, "a key and a value") : List.of(args.operand("a key"), "");
         String problem = Limits.validateWrite(Bytes.fromText(operands.get(0)), Bytes.fromText(operands.get(1)));
         if (problem != null) {
             throw usageError(problem);
         }
-        return client.startWrite(op, operands.get(0), operands.get(1), leaderAckOnly, timeoutMs);
+        return client.startWrite(op, operands.get(0), operands.get(1), leaderAckOnly, requestId, timeoutMs);
     }
 
     private PendingCommand startRead(CommandArguments args, long timeoutMs) {

@@ -1,11 +1,14 @@
 package kvctl.cli.ui.browser;
 
+import static kvctl.cli.ui.browser.CommandArguments.usageError;
 import static kvctl.cli.ui.browser.SimulatedCommandRunner.SUCCESS;
 import static kvctl.cli.ui.browser.SimulatedCommandRunner.errorResult;
 import static kvctl.cli.ui.browser.SimulatedRaftGroup.GROUP_ID;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.function.Function;
 import kvctl.cli.ui.browser.SimulatedCommandRunner.PendingCommand;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
@@ -23,13 +26,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * A key-value client for a {@link SimulatedRaftGroup}. Each log entry that it writes holds a unique number, by which
  * the simulator's invariant checks identify the entry, followed by the same {@link WriteCommand} that real nodes use.
- * There are no client sessions, so a write with an unknown outcome is not retried.
+ * There are no client sessions, so a write with an unknown outcome is retried only by a command that repeats its request
+ * id. A replica finds the ids that it has applied in its log, which is never compacted.
  */
 final class SimulatedGroupClient {
-    private static final Request.Tag FIXED_REQUEST_ID = new Request.Tag(1, 1, 1, 1);
+    /** The random part of the request ids that this client chooses. */
+    private static final long SESSION_RANDOM = 0x51a7_0000_0000_0000L;
 
     private final SimulatedRaftGroup group;
     private long writeCount;
+
+    /** The writes whose request id a command has given, by that id. */
+    private final Map<Request.Tag, byte[]> writesByRequestId = new HashMap<>();
 
     SimulatedGroupClient(SimulatedRaftGroup group) {
         this.group = group;
@@ -37,6 +45,41 @@ final class SimulatedGroupClient {
 
     static String describeLogEntry(Entry entry) {
         return entry.kind() == Entry.EntryKind.COMMAND ? LogCommandFormatter.summarize(decodeWrite(entry)) : "no-op";
+    }
+
+    /** Returns the summary that a node reports for an entry of its log. */
+    static String describeLogEntry(SimNode node, Entry entry) {
+        boolean isSkipped = entry.index() <= node.status(GROUP_ID).lastApplied()
+                && isDuplicate(node, entry)
+                && decodeWrite(entry).op() == Op.APPEND;
+        return describeLogEntry(entry) + (isSkipped ? LogCommandFormatter.DUPLICATE_SUFFIX : "");
+    }
+
+    /** Returns whether an earlier entry of the node's log has the same request id. */
+    private static boolean isDuplicate(SimNode node, Entry entry) {
+        Request.Tag id =
+                entry.kind() == Entry.EntryKind.COMMAND ? decodeWrite(entry).tag() : null;
+        return id != null
+                && id.sessionRandom() != SESSION_RANDOM
+                && node.replicas().logTail(GROUP_ID, Integer.MAX_VALUE).stream()
+                        .filter(each -> each.index() < entry.index() && each.kind() == Entry.EntryKind.COMMAND)
+                        .anyMatch(each -> decodeWrite(each).tag().equals(id));
+    }
+
+    /** Parses a request id. {@code RequestId.parse} needs a method that the browser's class library does not have. */
+    private static Request.Tag parseRequestId(String text) {
+        if (!text.matches("[1-9a-f][0-9a-f]{0,14}-[0-9a-f]{1,16}-[1-9a-f][0-9a-f]{0,14}")) {
+            throw usageError("Request id '" + text + "' is invalid; use one such as 19a2b3c4d5e-7c1e9a0b12345678-1.");
+        }
+        long[] parts = new long[3];
+        for (int i = 0, part = 0; i < text.length(); i++) {
+            if (text.charAt(i) == '-') {
+                part++;
+            } else {
+                parts[part] = (parts[part] << 4) | Character.digit(text.charAt(i), 16);
+            }
+        }
+        return new Request.Tag(parts[0], parts[1], parts[2], 1);
     }
 
     private static Request.Write decodeWrite(Entry entry) {
@@ -49,10 +92,16 @@ final class SimulatedGroupClient {
      *
      * @param leaderAckOnly whether the write is acknowledged as soon as the leader has it, without waiting for a
      *     majority
+     * @param requestId the request id, or null for a new one
      */
-    PendingCommand startWrite(Op op, String key, String value, boolean leaderAckOnly, long timeoutMs) {
-        byte[] write = WriteCommand.encode(
-                Request.Write.of(op, FIXED_REQUEST_ID, Bytes.fromText(key), 0, Bytes.fromText(value)), 0);
+    PendingCommand startWrite(
+            Op op, String key, String value, boolean leaderAckOnly, @Nullable String requestId, long timeoutMs) {
+        Request.Tag id =
+                requestId == null ? new Request.Tag(1, SESSION_RANDOM, writeCount + 1, 1) : parseRequestId(requestId);
+        byte[] write = WriteCommand.encode(Request.Write.of(op, id, Bytes.fromText(key), 0, Bytes.fromText(value)), 0);
+        if (requestId != null && !Arrays.equals(write, writesByRequestId.computeIfAbsent(id, unused -> write))) {
+            throw usageError("This request id was already used for another write. Use a new id, or none.");
+        }
         byte[] command = ByteBuffer.allocate(Long.BYTES + write.length)
                 .putLong(++writeCount)
                 .put(write)
@@ -96,7 +145,7 @@ final class SimulatedGroupClient {
         for (Entry entry : node.replicas().logTail(GROUP_ID, Integer.MAX_VALUE)) {
             Request.Write write =
                     entry.kind() == Entry.EntryKind.COMMAND && entry.index() <= applied ? decodeWrite(entry) : null;
-            if (write != null && Arrays.equals(write.key(), Bytes.fromText(key))) {
+            if (write != null && Arrays.equals(write.key(), Bytes.fromText(key)) && !isDuplicate(node, entry)) {
                 String before = write.op() == Op.APPEND && value != null ? value : "";
                 value = write.op() == Op.DELETE ? null : before + Bytes.toText(write.value());
             }

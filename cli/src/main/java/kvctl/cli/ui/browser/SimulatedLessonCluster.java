@@ -39,8 +39,8 @@ final class SimulatedLessonCluster implements LessonCluster {
     }
 
     /**
-     * Returns the lessons that one of the simulated clusters can run. A lesson on Raft must need no disk, no client
-     * session and no second group.
+     * Returns the lessons that one of the simulated clusters can run. A lesson on Raft must need no disk, no
+     * transaction and no second group.
      */
     static List<Lesson> filterSupportedLessons(List<Lesson> lessons) {
         return lessons.stream()

@@ -74,7 +74,10 @@ final class SimulatedRaftGroup extends SimulatedCluster {
                 diagnostics = new NodeSight(node.nodeId(), nowMs(), List.of(replica), List.of());
                 entries = node.replicas().logTail(GROUP_ID, REPORTED_ENTRY_COUNT).stream()
                         .map(entry -> new EntryText(
-                                GROUP_ID, entry.index(), entry.term(), SimulatedGroupClient.describeLogEntry(entry)))
+                                GROUP_ID,
+                                entry.index(),
+                                entry.term(),
+                                SimulatedGroupClient.describeLogEntry(node, entry)))
                         .toList();
             }
             return new ClusterSnapshot.ObservedNode(

@@ -50,6 +50,10 @@ final class WebLessonView implements LessonView {
     private @Nullable String figure;
     private List<String> tokens = List.of();
     private final List<ClientRequest> requests = new ArrayList<>();
+
+    /** The requests of the previous step, to which a question may refer. */
+    private List<ClientRequest> earlierRequests = List.of();
+
     private final AtomicBoolean hasUserExperiment = new AtomicBoolean();
 
     /**
@@ -194,6 +198,7 @@ final class WebLessonView implements LessonView {
                 cachedGroupId = request.result().responder().groupId();
             }
         }
+        earlierRequests = number == step ? earlierRequests : number == 0 ? List.of() : List.copyOf(requests);
         requests.clear();
         step = number;
         // A question is asked over the previous step's picture, but any other step acts at once.
@@ -339,6 +344,9 @@ final class WebLessonView implements LessonView {
         json.writeStringsField("tokens", tokens);
         json.beginContainer("requests", '[');
         requests.forEach(request -> request.writeTo(json));
+        json.endContainer(']');
+        json.beginContainer("earlierRequests", '[');
+        earlierRequests.forEach(request -> request.writeTo(json));
         json.endContainer(']');
         json.writeStringsField("faults", comingFaults);
         json.writeField("text", text)

@@ -1,4 +1,6 @@
 import {overlaps, textWidth, tokenMark, truncate} from './drawing.js';
+import {REQUEST_ID_SUFFIX, shortenRequestId} from './grouplogs.js';
+import {termAt} from './scene.js';
 
 /** Draws a lesson's client: its requests, where they went, and the replies. */
 
@@ -6,7 +8,8 @@ import {overlaps, textWidth, tokenMark, truncate} from './drawing.js';
 const leaderByRequest = new Map();
 const LINE_HEIGHT = 28;
 const CLIENT_WIDTH = 90;
-let lastRoute = {};
+const REQUEST_ID_OPTION = / --request-id[ =](\S+)/;
+const lastRoutes = new Map(); // by the name of the arrow
 
 /** Adds its mark to each fencing token in a text. */
 export function markTokens(text, tokens) {
@@ -34,36 +37,73 @@ export function drawArrow(layer, name, kind, from, to, bend = from) {
  *
  * @param usedLines the number of lines of the event log that are taken already
  */
-export function drawClientOfGroup(layer, {requests, tokens}, scene, usedLines) {
-  const {eventLog: {x, y, count}, logs: {fontSize}, right} = scene.layout;
-  const lines = requests.slice(-Math.min(3, count - usedLines) || requests.length);
+export function drawClientOfGroup(layer, slide, scene, usedLines) {
+  const {eventLog: {x, y, count}, logs: {fontSize}, right, isPhone} = scene.layout;
+  const lineCount = Math.min(3, count - usedLines);
+  const lines = lineCount > 0 ? selectRequests(slide).slice(-lineCount) : [];
   if (!lines.length) {
     return;
   }
-  const size = fontSize ?? 18;
+  const size = fontSize ?? (isPhone ? 16 : 18);
   const middle = y - 7 + LINE_HEIGHT * (fontSize ? (count - 1 + usedLines) / 2 : usedLines + (lines.length - 1) / 2);
-  const target = scene.members.findIndex(node => node.id === findTarget(lines.at(-1), scene));
-  if (fontSize && target >= 0) {
-    const from = {x, y: middle};
-    const {to, bend, boxes} = findRoute(from, scene.positions[target], scene.obstacles);
-    drawArrow(layer, 'request', lines.at(-1).state, from, to, bend);
+  const lost = lines.find(request => isResponseLost(request, scene));
+  if (fontSize) {
+    drawArrows(layer, scene, {x, y: middle}, slide.requests.at(-1) ?? lost, lost);
+  }
+  const [width, height] = isPhone ? [62, 28] : [CLIENT_WIDTH, 38];
+  const put = layer.childrenOf(layer.put('client', 'g', {class: 'client'}), 'client');
+  put('rect', {x, y: middle - height / 2, width, height, rx: height / 2});
+  put('text', {class: 'strong middle', x: x + width / 2, y: middle + size / 3, style: `font-size:${isPhone ? size : 21}px`}, 'client');
+  const left = x + width + (isPhone ? 8 : 14);
+  lines.forEach((request, i) => {
+    const command = request.command.replace(REQUEST_ID_OPTION, (option, id) => `, ${shortenRequestId(id)}`);
+    const text = describeRequest({command, reply: request === lost ? 'reply lost' : request.reply}, right - left - (slide.tokens.length ? 20 : 0), size);
+    const baseline = middle + size / 3 + (i - (lines.length - 1) / 2) * LINE_HEIGHT;
+    layer.put(`line${i}`, 'text', {class: `request strong ${request.state}`, x: left, y: baseline, style: `font-size:${size}px`}, markTokens(text, slide.tokens));
+  });
+}
+
+/** Returns the requests of the step, after the earlier attempts that they repeat. An open question keeps those of the previous step. */
+function selectRequests({requests, earlierRequests, waits}) {
+  const isRepeated = earlier => requestIdOf(earlier) && requests.some(request => requestIdOf(request) === requestIdOf(earlier));
+  return waits === 'guess' ? earlierRequests : [...earlierRequests.filter(isRepeated), ...requests];
+}
+
+function requestIdOf({command}) {
+  return REQUEST_ID_OPTION.exec(command)?.[1];
+}
+
+/** Returns whether a request got no reply, although a node reports a committed entry with its request id. */
+function isResponseLost(request, {members, textOf}) {
+  return request.reply === 'no reply' && !!requestIdOf(request) && members.some(({replica}) => replica &&
+    Array.from({length: 8}, (_, back) => replica.committed - back)
+      .some(index => textOf(index, termAt(replica.terms, index))?.match(REQUEST_ID_SUFFIX)?.[1] === requestIdOf(request)));
+}
+
+/** Draws the arrow of a request, and that of a lost response, which ends in a cross before it reaches the client. Either may be missing. */
+function drawArrows(layer, scene, client, request, lost) {
+  const positionOf = each => each && scene.positions[scene.members.findIndex(node => node.id === findTarget(each, scene))];
+  if (positionOf(request)) {
+    const {to, bend, boxes} = findRoute('request', client, positionOf(request), scene.obstacles);
+    drawArrow(layer, 'request', request === lost ? 'ok' : request.state, client, to, bend);
     scene.obstacles.push(...boxes);
   }
-  const client = layer.put('client', 'g', {class: 'client'});
-  const put = layer.childrenOf(client, 'client');
-  put('rect', {x, y: middle - 19, width: CLIENT_WIDTH, height: 38, rx: 19});
-  put('text', {class: 'strong middle', x: x + CLIENT_WIDTH / 2, y: middle + 7, style: 'font-size:21px'}, 'client');
-  const left = x + CLIENT_WIDTH + 14;
-  lines.forEach((request, i) => layer.put(`line${i}`, 'text', {
-    class: `request strong ${request.state}`, x: left, y: middle + 7 + (i - (lines.length - 1) / 2) * LINE_HEIGHT, style: `font-size:${size}px`,
-  }, markTokens(describeRequest(request, right - left - (tokens.length ? 20 : 0), size), tokens)));
+  if (positionOf(lost)) {
+    const cross = {x: client.x - 24, y: client.y + 28};
+    const end = {x: cross.x - 14, y: cross.y};
+    const {to, bend, boxes} = findRoute('response', end, positionOf(lost), scene.obstacles);
+    drawArrow(layer, 'response', 'failed', to, end, bend);
+    layer.put('loss', 'path', {class: 'loss', d: `M${cross.x - 10} ${cross.y - 10}l20 20m0 -20l-20 20`});
+    scene.obstacles.push(...boxes);
+  }
 }
 
 /**
  * Returns the shortest quadratic curve from a point to the edge of a node that avoids the obstacles, or else the one that touches them
  * least. The result has the curve's end `to`, its control point `bend`, and small `boxes` that cover the curve.
  */
-function findRoute(from, node, obstacles) {
+function findRoute(name, from, node, obstacles) {
+  let lastRoute = lastRoutes.get(name) ?? {};
   const key = JSON.stringify([from, node, obstacles]);
   if (lastRoute.key !== key) {
     const others = obstacles.filter(shape => shape.x !== node.x || shape.y !== node.y);
@@ -75,7 +115,7 @@ function findRoute(from, node, obstacles) {
         lastRoute = route && route.cost < lastRoute.cost ? route : lastRoute;
       }
     }
-    lastRoute.key = key;
+    lastRoutes.set(name, {...lastRoute, key});
   }
   return lastRoute;
 }

@@ -45,7 +45,7 @@ onDraw((scene, frame) => {
   });
   clientLayer.draw(layer => {
     if (slide && scene.group && String(scene.group.id) === slide.view) {
-      drawClientOfGroup(layer, slide, scene, scene.layout.logs.fontSize ? drawChanges(layer, scene) : 0);
+      drawClientOfGroup(layer, slide, scene, scene.layout.eventLog.count > 2 ? drawChanges(layer, scene) : 0);
     }
   });
 });
@@ -56,24 +56,36 @@ function drawChanges(layer, scene) {
     scenesAtQuestion.set(slide.step, scene);
   }
   const before = slide.answer ? scenesAtQuestion.get(slide.step) : undefined;
-  const {eventLog: {x, y}, logs: {fontSize}, right} = scene.layout;
+  const {eventLog: {x, y}, logs: {fontSize = 16}, right} = scene.layout;
   const style = `font-size:${fontSize}px`;
-  const notes = [];
-  for (const node of before ? scene.members : []) {
-    const lost = findOverwrittenWrites(node, before, scene).join(', ');
-    const end = scene.logEnds.get(node.id);
-    if (lost && end && end.x + Math.max(textWidth(lost, fontSize, 700), textWidth('overwritten', fontSize)) < right + 16) {
-      layer.put(`lost${node.id}`, 'text', {class: 'badtext strong struck', x: end.x, y: end.y - 5, style}, lost);
-      layer.put(`overwritten${node.id}`, 'text', {class: 'badtext', x: end.x, y: end.y + fontSize - 2, style}, 'overwritten');
-    } else if (lost) {
-      notes.push(`Overwritten on ${node.name}: ${lost}`);
-    }
+  if (before && drawOverwrittenWrites(layer, before, scene)) {
+    return 2;
   }
-  const note = notes[0] ?? describeUncommittedMajority(scene) ?? (before && (describeSnapshot(before, scene) ?? describeElection(before, scene)));
+  const note = describeUncommittedMajority(scene) ?? (before && (describeSnapshot(before, scene) ?? describeElection(before, scene)));
   if (note) {
     layer.put('note', 'text', {class: 'note strong', x, y, style}, truncate(note, right - x, fontSize, 700));
   }
   return note ? 1 : 0;
+}
+
+/** Draws each write that the step has overwritten below the column of its index, and returns whether there is any. */
+function drawOverwrittenWrites(layer, before, scene) {
+  const {eventLog: {x, y}, logs: {fontSize = 16}, right} = scene.layout;
+  const style = `font-size:${fontSize}px`;
+  const lost = scene.members.flatMap(node => findOverwrittenWrites(node, before, scene));
+  const columns = scene.columns.filter(column => lost.some(({index}) => index === column.index));
+  if (!columns.length) {
+    return false;
+  }
+  for (const {index, x: left, width} of columns) {
+    const {write} = lost.find(each => each.index === index);
+    layer.put(`lost${index}`, 'text', {class: 'badtext strong struck middle', x: left + width / 2 - 1, y, style}, truncate(write, width - 4, fontSize, 700));
+  }
+  const text = truncate(`overwritten on ${[...new Set(lost.map(each => each.name))].join(', ')}`, right - x, fontSize);
+  const half = textWidth(text, fontSize) / 2;
+  const middle = Math.max(x + half, Math.min(right - half, (columns[0].x + columns.at(-1).x + columns.at(-1).width) / 2 - 1));
+  layer.put('overwritten', 'text', {class: 'badtext middle', x: middle, y: y + fontSize + 2, style}, text);
+  return true;
 }
 
 function replicaOf(scene, id) {
@@ -90,11 +102,11 @@ function describeWrite(scene, replica, index) {
   return write === 'no-op' ? '' : write;
 }
 
-function findOverwrittenWrites({id, replica}, before, scene) {
+function findOverwrittenWrites({id, name, replica}, before, scene) {
   const old = replicaOf(before, id);
   const isReplaced = index => index > replica.last || ![0, termAt(old.terms, index)].includes(termAt(replica.terms, index));
   return recentIndexes(old).filter(index => replica && index > old.committed && isReplaced(index))
-    .map(index => describeWrite({...before, omitsKey: scene.omitsKey}, old, index)).filter(Boolean);
+    .map(index => ({name, index, write: describeWrite({...before, omitsKey: scene.omitsKey}, old, index)})).filter(each => each.write);
 }
 
 /** Describes a write of an earlier term that is on a majority and not committed, as in Figure 8 of the Raft paper. */

@@ -39,7 +39,7 @@ final class ReplayableSimulationTest {
     }
 
     @Test
-    void offersLessonsThatNeedNoDisksOrSessions() {
+    void offersLessonsThatNeedNoDisksOrTransactions() {
         assertThat(lessons())
                 .containsExactly(
                         "commit",
@@ -50,6 +50,7 @@ final class ReplayableSimulationTest {
                         "figure-8",
                         "split-vote",
                         "nobody-wins",
+                        "retry",
                         "stale",
                         "lost-write");
     }

@@ -2,7 +2,7 @@
 import {Layer, textBox, textWidth} from './drawing.js';
 import {LogsView} from './grouplogs.js';
 import {MessagesView, drawMessageRates} from './groupmessages.js';
-import {NodesView, externalPositions} from './groupnodes.js';
+import {NodesView, drawNodeKey, externalPositions} from './groupnodes.js';
 
 /** @import {Scene, SelectHandler} from "./scene.js" */
 
@@ -33,13 +33,16 @@ export class GroupView {
    */
   draw(scene) {
     const {ring, messages, logLayer: layer} = this;
-    scene.logEnds = new Map();
+    scene.columns = [];
     [ring.links.root, ring.nodes.root, messages.messageLayer, messages.reportedMessages.root].forEach(root => setFontSize(root, scene.layout.ring));
     setFontSize(layer.root, scene.layout.logs);
     ring.draw(scene);
     messages.draw(scene);
     layer.draw(() => {
       scene.hasNoRoles ? drawMessageRates(layer, scene) : this.logs.draw(layer, scene);
+      if (scene.layout.nodeKey) {
+        drawNodeKey(layer, scene, scene.layout.nodeKey);
+      }
       Object.entries(externalPositions(scene.layout)).filter(([name]) => scene.traffic && (name === 'clients' || messages.hasServices))
         .forEach(([name, {x, y}]) => {
           layer.put(name, 'text', {class: 'soft middle', x, y: y + 6}, name);

@@ -4,8 +4,7 @@ import {INACTIVE_STATES, hasEntry, termAt} from './scene.js';
 
 /**
  * @import {Layer} from "./drawing.js"
- * @import {LogsLayout, Member, Replica, Scene} from "./scene.js"
- * @typedef {{index: number, x: number, width: number}} Column
+ * @import {Column, Member, Replica, Scene} from "./scene.js"
  * @typedef {(replica: Replica | undefined, index: number) => string | undefined} EntryTextLookup
  */
 
@@ -13,6 +12,7 @@ const ENTRY_WIDTHS = {min: 56, max: 136, maxConditional: 210};
 const LARGE_ENTRY_WIDTHS = {min: 112, max: 200, maxConditional: 270};
 const LESSON_WRITE = /^lesson(\.tmp\d+)?=/;
 const REFUSED_SUFFIX = ' (refused: condition failed)';
+export const REQUEST_ID_SUFFIX = / \(sent with request id ([0-9a-f]+-[0-9a-f]+-[0-9a-f]+)\)( \(duplicate: skipped\))?$/;
 
 /** Draws the logs of a Raft group, with a row for each node and a column for each index. */
 export class LogsView {
@@ -33,12 +33,13 @@ export class LogsView {
     /** @type {EntryTextLookup} */
     const textOf = (replica, index) => hasTexts && replica && hasEntry(replica, index) ? scene.textOf(index, termAt(replica.terms, index))
       ?.replace(/(?<= if .*)v(\d+)(?= \(refused|$)/, (whole, version) => whole + tokenMark(scene.lesson?.tokens, version)) : undefined;
-    scene.omitsKey = !!logs.fontSize && !hasWritesToOtherKeys(scene);
-    const columns = this.#layoutColumns(scene, logs.x + nameWidth, right, index =>
-      Math.max(...members.map(node => entryWidth(parseEntry(textOf(node.replica, index), scene), logs))));
+    scene.omitsKey = !!scene.lesson && !hasWritesToOtherKeys(scene);
+    const columns = scene.columns = this.#layoutColumns(scene, logs.x + nameWidth, right, index =>
+      Math.max(...members.map(node => entryWidth(parseEntry(textOf(node.replica, index), scene), scene))));
     layer.put('title', 'text', {class: 'strong', x: logs.x, y: logs.y, style: `font-size:${nameSize}px`}, 'Logs');
     let nextFreeX = 0;
-    columns.forEach((column, i) => {
+    const lastIndex = scene.layout.isPhone ? Math.max(...members.map(node => node.replica?.last ?? 0)) : Infinity;
+    columns.filter(column => column.index <= lastIndex).forEach((column, i) => {
       const half = textWidth(String(column.index), size) / 2 + 6;
       const middle = column.x + column.width / 2 - 1;
       if (middle - half >= nextFreeX) {
@@ -54,8 +55,9 @@ export class LogsView {
       needsLegendHint = this.#drawLogRow(layer, node, {scene, y, height, columns, textOf}) || needsLegendHint;
     });
     if (logs.legend) {
-      const hasRefused = members.some(node => columns.some(({index}) => textOf(node.replica, index)?.endsWith(REFUSED_SUFFIX)));
-      this.#drawLegend(layer, logs, needsLegendHint ? '╱ will be overwritten' : hasRefused ? logs.fontSize ? '✗ condition failed' : '✗ refused: its condition failed' : '');
+      const entries = members.flatMap(node => columns.map(({index}) => parseEntry(textOf(node.replica, index), scene)));
+      const refusal = entries.some(entry => entry.isRefused) && (scene.lesson ? '✗ condition failed' : '✗ refused: its condition failed');
+      this.#drawLegend(layer, scene, needsLegendHint ? '╱ will be overwritten' : refusal || '', entries.some(entry => entry.isDuplicate));
     }
   }
 
@@ -83,7 +85,9 @@ export class LogsView {
       this.first = firstIndexFor(Math.min(...following.map(replica => replica.last)), right - left);
     } else {
       const earliest = firstIndexFor(this.maxLastIndex, right - left);
-      if (this.maxLastIndex < this.first || earliest > this.first) {
+      if (scene.lesson && scene.layout.isPhone) { // A phone has no space to keep free for further entries.
+        this.first = earliest;
+      } else if (this.maxLastIndex < this.first || earliest > this.first) {
         this.first = firstIndexFor(this.maxLastIndex, right - left - 2 * ENTRY_WIDTHS.min);
       }
       const minCommitIndex = Math.min(...active.map(replica => replica.committed)); // Start diverging logs where they still agree.
@@ -125,18 +129,18 @@ export class LogsView {
       const isLost = firstLost > 0 && index >= firstLost;
       const term = termAt(replica.terms, index);
       const text = textOf(replica, index);
-      const {write, condition, isRefused} = parseEntry(text, scene);
-      const kind = `${isLost ? 'lost' : index > replica.committed ? 'open' : isRefused ? 'refused' : ''} ${INACTIVE_STATES.has(node.state) ? 'past' : ''}`;
+      const {write, condition, requestId, isRefused, isDuplicate} = parseEntry(text, scene);
+      const kind = `${isLost ? 'lost' : index > replica.committed ? 'open' : isRefused ? 'refused' : isDuplicate ? 'duplicate' : ''} ${INACTIVE_STATES.has(node.state) ? 'past' : ''}`;
       const name = `entry${node.id}/${index}`;
       const box = layer.put(name, 'g', {class: `entry ${kind} ${termClass(term, scene.term)}`, 'data-index': index});
       const put = layer.childrenOf(box, name);
       const middle = {x: x + columnWidth / 2 - 1, y: y + height / 2};
       put('rect', {x: x + 1.5, y: y + 1.5, width: columnWidth - 5, height: height - 3, rx: 8});
       const isLarge = size > 16;
-      const heading = isLarge && !condition ? `term ${term}` : `${term}${condition}`;
+      const heading = scene.lesson && !condition ? requestId || `term ${term}` : `${term}${condition}`;
       put('text', {x: middle.x, y: middle.y + (text ? isLarge ? -5 : -3 : size / 3)}, truncate(heading, columnWidth - 8, isLarge ? size : 17, isLarge ? 400 : 700));
       if (text) {
-        put('text', {class: 'holds', x: middle.x, y: middle.y + (isLarge ? 18 : 14)}, shortenWrite(write, columnWidth - 12, size));
+        put('text', {class: 'holds', x: middle.x, y: middle.y + (isLarge ? 18 : 14)}, isDuplicate ? 'skipped' : shortenWrite(write, columnWidth - 12, size));
         put('title', {}, text);
       }
       if (isLost) { // If the entry has a text, strike out only the term so that the text stays readable.
@@ -153,7 +157,6 @@ export class LogsView {
     const lost = firstLost > 0 && held.some(column => column.index >= firstLost);
     const lastHeld = held.at(-1);
     const end = lastHeld ? lastHeld.x + lastHeld.width + 8 : left;
-    scene.logEnds.set(node.id, {x: end, y: y + height / 2});
     if (replica.last < this.first) {
       putStatus(`ends at entry ${replica.last}, ${(this.maxLastIndex - replica.last).toLocaleString('en')} behind`, left + 4, 'soft');
     } else if (INACTIVE_STATES.has(node.state) && scene.layout.right - end > textWidth(node.state, size)) {
@@ -167,10 +170,11 @@ export class LogsView {
 
   /**
    * @param {Layer} layer
-   * @param {LogsLayout} layout
+   * @param {Scene} scene
    * @param {string} warning
+   * @param {boolean} hasDuplicate
    */
-  #drawLegend(layer, {x, legend: y, fontSize}, warning) {
+  #drawLegend(layer, {lesson, layout: {logs: {x, legend: y, fontSize}}}, warning, hasDuplicate) {
     const put = layer.childrenOf(layer.put('legend', 'g', {class: 'legend'}), 'legend');
     const scale = (fontSize ?? 16) / 16;
     const square = {y: y - 13 * scale, width: 15 * scale, height: 15 * scale, rx: 4};
@@ -178,7 +182,12 @@ export class LogsView {
     put('text', {id: 'a', class: 'soft', x: x + 26 * scale, y}, 'committed');
     put('rect', {id: 'b', class: 'open', x: x + 128 * scale, ...square});
     put('text', {id: 'b', class: 'soft', x: x + 152 * scale, y}, 'not committed');
-    put('text', {id: 'c', class: warning ? 'badtext' : 'soft', x: x + 290 * scale, y}, warning || (fontSize ? '' : 'number and colour: term'));
+    if (hasDuplicate && !warning) {
+      put('rect', {id: 'c', class: 'duplicate', x: x + 286 * scale, ...square});
+      put('text', {id: 'c', class: 'soft', x: x + 310 * scale, y}, 'duplicate');
+    } else {
+      put('text', {id: 'c', class: warning ? 'badtext' : 'soft', x: x + 280 * scale, y}, warning || (lesson ? '' : 'number and colour: term'));
+    }
   }
 }
 
@@ -194,26 +203,38 @@ function hasWritesToOtherKeys({members, lesson, textOf}) {
 }
 
 /**
- * Splits an entry's summary, such as `file=Ann if lock v3`, into the write and a short form of its version check.
+ * Splits an entry's summary, such as `file=Ann if lock v3`, into the write, short forms of its version check and request id, and its outcome.
  *
  * @param {string | undefined} text
  * @param {{omitsKey: boolean}} scene
  */
 export function parseEntry(text = '', {omitsKey}) {
   const isRefused = text.endsWith(REFUSED_SUFFIX);
-  const summary = (isRefused ? text.slice(0, -REFUSED_SUFFIX.length) : text).replace(omitsKey ? LESSON_WRITE : '', '');
+  const [, id, duplicate] = text.match(REQUEST_ID_SUFFIX) ?? [];
+  const summary = (isRefused ? text.slice(0, -REFUSED_SUFFIX.length) : text.replace(REQUEST_ID_SUFFIX, '')).replace(omitsKey ? LESSON_WRITE : '', '');
   const [, write = summary, version] = summary.match(/^(.*) if (?:\S+ )?(v\d+(?: \S+)?)$/) ?? [];
-  return {write, isRefused, condition: (version ? ` · if ${version}` : '') + (isRefused ? ' ✗' : '')};
+  const condition = (version ? ` · if ${version}` : '') + (isRefused ? ' ✗' : '');
+  return {write, condition, requestId: id ? shortenRequestId(id) : '', isRefused, isDuplicate: !!duplicate};
 }
 
 /**
- * @param {{write: string, condition: string}} entry
- * @param {LogsLayout} layout
+ * Returns the label of a request id: the start of its session's random number, and its sequence number.
+ *
+ * @param {string} id
  */
-function entryWidth({write, condition}, {fontSize}) {
+export function shortenRequestId(id) {
+  return `id ${id.replace(/^\w+-(\w{1,3})\w*-/, '$1-')}`;
+}
+
+/**
+ * @param {{write: string, condition: string, requestId: string}} entry
+ * @param {Scene} scene
+ */
+function entryWidth({write, condition, requestId}, {lesson, term, layout: {logs: {fontSize}}}) {
   const {min, max, maxConditional} = fontSize ? LARGE_ENTRY_WIDTHS : ENTRY_WIDTHS;
+  const headingWidth = lesson ? textWidth(requestId || `term ${term}`, fontSize ?? 17, fontSize ? 400 : 700) + 12 : 0;
   const conditionWidth = condition ? textWidth(`00${condition}`, fontSize ?? 17, fontSize ? 400 : 700) + 14 : 0;
-  return Math.max(min, Math.min(max, writeWidth(write, fontSize ?? 16) + 14), Math.min(maxConditional, conditionWidth));
+  return Math.max(min, headingWidth, Math.min(max, writeWidth(write, fontSize ?? 16) + 14), Math.min(maxConditional, conditionWidth));
 }
 
 /**

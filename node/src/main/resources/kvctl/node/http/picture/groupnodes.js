@@ -106,8 +106,7 @@ export class NodesView {
     const isInactive = INACTIVE_STATES.has(node.state);
     const isLeader = !isInactive && replica?.role === 'leader';
     const isCurrentLeader = isLeader && scene.leader === node;
-    const isRoleUnknown = replica?.role === 'untold';
-    const isDetached = !isInactive && !isRoleUnknown && (isLeader ? !isCurrentLeader : !replica?.leader);
+    const isDetached = isLeader ? !isCurrentLeader : knowsNoLeader(node);
     const isCandidate = !isInactive && /candidate/.test(replica?.role ?? '');
     const kind = `${isInactive ? 'gone' : isCurrentLeader ? 'leads' : isDetached ? 'apart' : ''} ${isLeader ? 'leader' : isCandidate ? replica?.role : ''}`;
     const [role, detail] = describeRole(scene, node, isInactive, isCurrentLeader, this.lostVotes);
@@ -119,7 +118,7 @@ export class NodesView {
     put('circle', {class: 'focus', cx: x, cy: y, r: r + 14});
     put('path', {class: 'square', d: isCandidate ? outline(position, -2, true) : ''}); // Always present, so that it stays below the texts.
     put('circle', {class: 'body', cx: x, cy: y, r: isLeader ? r + 6 : r});
-    if (!isInactive && !isLeader && replica?.wait) {
+    if (replica && hasTimer(node)) {
       put('path', {class: 'timer', d: outline(position, isCandidate ? 6 : 8, isCandidate), pathLength: 100, 'stroke-dasharray': 100,
         'stroke-dashoffset': 100 * (1 - replica.left / replica.wait)});
     }
@@ -128,9 +127,14 @@ export class NodesView {
     const coming = !isInactive && scene.preview.ofNode(node.name);
     if (coming) {
       put('circle', {class: 'coming', cx: x, cy: y, r: r + 9});
+      if (scene.layout.isPhone) { // The tag replaces the label, because inside a small ring it would hide the faults of links.
+        drawComingTag(put, scene, Math.max(60, Math.min(scene.layout.width - 60, x)), y + (position.above ? -r - 22 : r + 26), `next: ${coming}`);
+        return;
+      }
       drawComingTag(put, scene, x, y + (position.above || position.side ? r + 14 : -r - 14), `next: ${coming}`);
     }
-    this.#drawNodeLabel(put, scene.layout, position, scene.members.length > 5 || scene.layout.isPhone ? [role] : [role, detail]);
+    const summary = role === 'candidate' && scene.lesson && detail || role; // The votes matter more than the role, which the square shows.
+    this.#drawNodeLabel(put, scene.layout, position, scene.members.length > 5 || scene.layout.isPhone ? [summary] : [role, detail]);
   }
 
   /**
@@ -152,6 +156,36 @@ export class NodesView {
       // A label may grow while a message is in flight, so more than its width is reserved.
       this.obstacles.push(textBox(point, Math.max(width, Math.min(maxLabelWidth, (i ? 8 : 6) * font[0])), font[0], side));
     });
+  }
+}
+
+/** @param {Member} node */
+function hasTimer({state, replica}) {
+  return !INACTIVE_STATES.has(state) && replica?.role !== 'leader' && !!replica?.wait;
+}
+
+/** @param {Member} node */
+function knowsNoLeader({state, replica}) {
+  return !INACTIVE_STATES.has(state) && replica?.role !== 'untold' && replica?.role !== 'leader' && !replica?.leader;
+}
+
+/**
+ * Explains the timer and the dashed border, if any node has them. On a phone, the two are below each other, in the ring's corner.
+ *
+ * @param {Layer} layer
+ * @param {Scene} scene
+ * @param {Point} start the left end of the baseline, or on a phone its right end
+ */
+export function drawNodeKey(layer, {members, layout: {logs: {fontSize = 16}, isPhone}}, {x, y}) {
+  const hasDashedBorder = members.some(node => knowsNoLeader(node) && node.replica?.role !== 'candidate');
+  const items = [...hasDashedBorder ? [['dashed', 'knows no leader']] : [], ...members.some(hasTimer) ? [['timer', 'election timer']] : []];
+  for (const [kind, meaning] of items) {
+    const width = textWidth(meaning, fontSize) + 1.6 * fontSize;
+    const left = isPhone ? x - width : x;
+    const put = layer.childrenOf(layer.put(`key ${kind}`, 'g', {class: 'legend'}), `key ${kind}`);
+    put('path', {class: `ring-${kind}`, d: outline({x: left + 0.6 * fontSize, y: y - 0.35 * fontSize, r: fontSize / 2}, 0, false), pathLength: 100});
+    put('text', {class: 'soft', x: left + 1.6 * fontSize, y}, meaning);
+    [x, y] = isPhone ? [x, y + 23] : [x + width + fontSize, y];
   }
 }
 

@@ -1,4 +1,5 @@
 import {GroupView} from './group.js';
+import {REQUEST_ID_SUFFIX} from './grouplogs.js';
 import {OverviewView} from './overview.js';
 import {computeLayout, fitWindow} from './room.js';
 import {activeFollowers} from './scene.js';
@@ -431,7 +432,8 @@ function animateReplication(earlier, frame) {
   const leaderReplica = replicaOf(frame, leader.id);
   const scene = buildScene(frame);
   if (leaderReplica.last > old.last) {
-    const label = truncate((!scene.isBusy && scene.textOf(leaderReplica.last, leaderReplica.term)) || `entry ${leaderReplica.last}`, 170, 17, 700);
+    const text = scene.textOf(leaderReplica.last, leaderReplica.term)?.replace(REQUEST_ID_SUFFIX, '');
+    const label = truncate((!scene.isBusy && text) || `entry ${leaderReplica.last}`, 170, 17, 700);
     leaderReplica.peers.forEach((peer, i) => groupView.messages.showMessage(scene, leader.id, peer.id, i && leaderReplica.peers.length > 2 ? '' : label, termClass(leaderReplica.term, scene.term)));
   } else if (scene.slow) { // At normal speed, ten heartbeats per second are too many to show.
     scene.members.filter(node => node.replica?.left > (replicaOf(earlier, node.id)?.left ?? 0))

@@ -35,33 +35,42 @@ export function computeLayout(svg, nodeCount) {
   return layout;
 }
 
-/** A lesson has no chart and no event log. Its logs are large, and the lines of its client take the place of the events. */
+/** A lesson has no chart and no event log. Its logs are large, and the lines of its client come between them and the legend. */
 function sideBySideLayout(width, height, nodeCount) {
   const isLesson = nodeCount > 0 && document.body.classList.contains('teaching');
   const hasChart = height > 570 && !isLesson;
   return {
     width, right: width - 24, bottom: hasChart ? 676 : 528, hasChart,
     ring: {x: 300, top: 70, height: 386, radius: nodeCount < 5 ? 56 : nodeCount < 7 ? 50 : 44, radiusX: nodeCount < 3 ? 150 : 212, hasApex: true, fontSize: LARGE_FONT_SIZE},
-    logs: isLesson ? {x: 620, y: 84, step: Math.min(92, 288 / nodeCount), legend: 407, fontSize: LARGE_FONT_SIZE} :
+    logs: isLesson ? {x: 620, y: 84, step: Math.min(92, 288 / nodeCount), legend: 497, fontSize: LARGE_FONT_SIZE} :
       {x: 620, y: 98, step: Math.min(78, 236 / nodeCount), legend: 373},
     messageKey: {x: 30, y: 77},
-    eventLog: {x: 620, y: isLesson ? 436 : 410, count: 4},
+    nodeKey: isLesson ? {x: 620, y: 521} : undefined,
+    eventLog: {x: 620, y: isLesson ? 406 : 410, count: isLesson ? 3 : 4},
   };
 }
 
-/** Gives the ring the height that the logs leave, and the event log what remains. Labels have one line, above or below their node. */
+/**
+ * Gives the ring the height that the logs leave, and the event log what remains. Labels have one line, above or below their node.
+ * A lesson always has a legend and lines for its client. If the drawing must shrink to fit, it becomes wider, so that it shows more entries.
+ */
 function phoneLayout(height, nodeCount) {
   const step = nodeCount < 7 ? 43 : 32;
-  const free = height - 108 - nodeCount * step;
-  const ringHeight = Math.max(220, Math.min(310, free));
-  const eventLines = Math.max(0, Math.min(4, Math.floor((free - ringHeight) / 28)));
+  const isLesson = document.body.classList.contains('teaching');
+  const [legend, minLines] = isLesson ? [24, height > 480 ? 3 : 1] : [0, 0];
+  const free = height - 108 - nodeCount * step - legend;
+  const ringHeight = Math.max(220, Math.min(310, free - minLines * 28));
+  const eventLines = Math.max(minLines, Math.min(4, Math.floor((free - ringHeight) / 28)));
   const y = TOP + ringHeight + 92;
   const end = y + 12 + nodeCount * step;
+  const bottom = end + eventLines * 28 + legend + 4;
+  const width = PHONE_WIDTH * Math.max(1, Math.min(1.5, (bottom - TOP) / height));
   return {
-    width: PHONE_WIDTH, right: PHONE_WIDTH - 8, bottom: end + eventLines * 28 + 4, hasChart: false, isPhone: true,
-    ring: {x: PHONE_WIDTH / 2, top: TOP + 36, height: ringHeight, radius: 37, radiusX: nodeCount < 3 ? 130 : 168},
-    logs: {x: 10, y, step, legend: 0},
+    width, right: width - 8, bottom, hasChart: false, isPhone: true,
+    ring: {x: width / 2, top: TOP + 36, height: ringHeight, radius: 37, radiusX: (nodeCount < 3 ? 0.31 : 0.4) * width},
+    logs: {x: 10, y, step, legend: legend && bottom - 8},
     messageKey: {x: 20, y: y - 56},
+    nodeKey: isLesson && nodeCount < 6 ? {x: width - 6, y: y - 50} : undefined,
     eventLog: {x: 10, y: end + 22, count: eventLines},
   };
 }

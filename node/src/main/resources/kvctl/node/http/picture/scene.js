@@ -7,6 +7,7 @@
  * @typedef {Point & {r: number}} Circle
  * @typedef {Point & {width: number, height: number}} Box
  * @typedef {Circle & {above: boolean, isLowest: boolean, isHighest: boolean, side: number, maxLabelWidth: number}} NodePosition
+ * @typedef {{index: number, x: number, width: number}} Column
  * @typedef {(tag: string, attributes: Record<string, string | number>, text?: string) => SVGElement} PutChild
  * @typedef {(element: SVGElement, target: {node: Member} | {message: Message} | {a: Member, b: Member, faults: string[]}) => void} SelectHandler
  */
@@ -32,7 +33,7 @@
  * @typedef {{id: number, type: string, from: number, to: number, sent: number, arrives: number, lost: number, fields: Record<string, string>}} Message
  * @typedef {{x: number, top: number, height: number, radius: number, radiusX: number, hasApex?: boolean, hasSideLabels?: boolean, fontSize?: number}} RingLayout
  * @typedef {Point & {step: number, legend: number, fontSize?: number}} LogsLayout
- * @typedef {{width: number, right: number, isPhone?: boolean, ring: RingLayout, logs: LogsLayout, messageKey: Point}} Layout
+ * @typedef {{width: number, right: number, isPhone?: boolean, ring: RingLayout, logs: LogsLayout, messageKey: Point, nodeKey?: Point}} Layout
  */
 
 /**
@@ -54,7 +55,7 @@
  * @property {(index: number, term: number) => string | undefined} textOf returns the summary of a log entry
  * @property {(Circle | Box)[]} obstacles added by drawing: the nodes and labels, which arrows and other labels must avoid
  * @property {NodePosition[]} positions added by drawing: the position of each member
- * @property {Map<number, Point>} logEnds added by drawing: the end of each log, by node id
+ * @property {Column[]} columns added by drawing: the log indexes that are in view
  * @property {boolean} omitsKey added by drawing: whether entries leave out the lesson's key
  */
 
