@@ -256,6 +256,7 @@ final class LectureIT {
         begin("handover");
         awaitPrompt("next");
         assertThat(kvctl.run("migrations", "--phases").assertSuccess().out()).contains("freeze");
+        page.awaitExpressionValue(ShardingPictureIT.COMMITTED_FREEZE_ENTRIES + " >= 3", "true");
     }
 
     @Tag("long")

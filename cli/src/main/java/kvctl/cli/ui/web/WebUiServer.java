@@ -64,6 +64,7 @@ final class WebUiServer implements AutoCloseable {
             "figures.js",
             "ringfigure.js",
             "groupsfigure.js",
+            "logsfigure.js",
             "clientfigure.js",
             "theme.js",
             "past.js",
@@ -80,8 +81,8 @@ final class WebUiServer implements AutoCloseable {
      * Selects the log entries whose contents spectators may see. Spectators are not allowed to read keys, so they see
      * only entries that contain no key and entries written by lessons.
      */
-    private static final Predicate<String> SPECTATOR_VISIBLE_ENTRIES =
-            text -> text.matches("no-op|members|map|time passes|(delete KEY|KEY\\+?=((?!, | if ).)*)"
+    static final Predicate<String> SPECTATOR_VISIBLE_ENTRIES = text -> text.matches(
+            "no-op|members|map|time passes|(copy|freeze|install|drop) shard \\d+|(delete KEY|KEY\\+?=((?!, | if ).)*)"
                     .concat("( if KEY …| if (KEY )?v\\d+)?( \\(refused: condition failed\\))?")
                     .replace("KEY", "(NAME|\\{NAME}:lock)")
                     .replace("NAME", "lesson([.]tmp[0-9]+)?"));

@@ -1,12 +1,13 @@
 import {describeRequest, drawArrow} from './clientfigure.js';
 import {formatCount, textWidth, truncate} from './drawing.js';
+import {drawMigrationLogs, listCommittedEntries} from './logsfigure.js';
 import {select, shardsView} from './picture.js';
 import {SLOT_COUNT, hashSlot} from './shardmodel.js';
 import {PHASES} from './shardpanel.js';
 
 /**
  * Draws two groups with their nodes, one shard and its keys, and that shard's migration. A lesson's figure adds the client. The compact
- * layout serves narrow windows and the panel of the shards view.
+ * layout serves narrow windows, the panel of the shards view, and the figure that has logs beside the groups.
  */
 const TRANSFERS = {copy: 'all keys', 'catch-up': 'new writes', freeze: 'last writes'};
 const LINE_HEIGHT = 22;
@@ -25,7 +26,7 @@ const COMPACT = {
   phases: {x: 0, y: 2, width: 420, height: 30}, controller: {x: 3, y: 2, width: 414, height: 34, nodesX: 130, step: 38},
   boxes: [{x: 3, y: 40}, {x: 214, y: 40}], box: {width: 203, height: 182},
   name: {x: 34, y: 25, width: 62}, problem: {x: 196, y: 24, anchor: 'end'}, nodes: {y: 49, width: 187, step: 62, radius: 17, roleY: 82},
-  shard: {x: 6, y: 110, width: 191, height: 66, padding: 7, titleY: 19, keysY: 59, marks: {y: 33, step: 15, radius: 5.5, max: 12}},
+  shard: {x: 6, y: 110, width: 191, height: 66, padding: 7, titleY: 19, keysY: 60, marks: {y: 34, step: 15, radius: 5.5, max: 12}},
   transfer: [{x: 104, y: 225}, {x: 316, y: 226}, {x: 210, y: 276}], transferLabel: {x: 210, y: 240},
 };
 
@@ -41,7 +42,8 @@ shardsView.attachFigure((layer, shard, groups, context) => {
 /** Draws the figure of a lesson, and returns its view box. */
 export function drawGroups(layer, lessonContext) {
   const {figure, slide, model, isNarrow} = lessonContext;
-  const layout = isNarrow ? COMPACT : WIDE;
+  const hasLogs = figure.groups[2] === 'logs';
+  const layout = isNarrow || hasLogs ? COMPACT : WIDE;
   const shard = model.shards[figure.shard];
   const context = {...lessonContext, layout, shard};
   const groups = figure.groups.map(name => model.groups.find(group => group.name === name)).filter(Boolean).slice(0, 2);
@@ -49,24 +51,33 @@ export function drawGroups(layer, lessonContext) {
   const move = shard.move?.from === groups[0]?.id && shard.move.to === groups[1]?.id ? shard.move : null;
   if (figure.groups.includes('controller')) {
     drawController(layer, model.controller, context);
+  } else if (model.map.pauseAt && !move?.phase) { // The next migration is going to pause.
+    drawPhases(layer, -1, context);
   } else if (move) {
     drawPhases(layer, move.phase ? PHASES.indexOf(move.phase) : PHASES.length, context);
   }
   drawMigration(layer, groups, move, context);
   if (/^move /.test(slide.command) && slide.result.startsWith('error')) {
     drawTransfer(layer, 'failed', 'move fails', layout);
-  } else if (slide.command === 'check stop' && !isNarrow) {
+  } else if (slide.command === 'check stop' && !layout.isCompact) {
     layer.put('verdict', 'text', {class: 'strong', x: 40, y: 368}, 'The checker:');
     layer.put('verdictResult', 'text', {x: 40, y: 402}, truncate(slide.result, 460, 24));
   }
-  return `0 0 ${layout.width} ${layout.height + drawClient(layer, groups, context)}`;
+  const height = layout.height + drawClient(layer, groups, context);
+  if (!hasLogs || !groups.length) {
+    return `0 0 ${layout.width} ${height}`;
+  } else if (isNarrow) {
+    return `0 0 ${layout.width} ${height + 12 + drawMigrationLogs(layer, groups[0], {x: 3, y: height + 8, width: 414, height: 350}, context)}`;
+  }
+  drawMigrationLogs(layer, groups[0], {x: -596, y: -24, width: 580, height: 348}, context);
+  return '-616 -46 1056 380'; // This enlarges the compact layout's smallest text to 20 pixels.
 }
 
 function drawMigration(layer, groups, move, context) {
   const {layout, shard} = context;
   groups.forEach((group, i) => {
     drawGroup(layer, group, layout.boxes[i], context);
-    drawShard(layer, `shard${group.id}`, describeShard(shard, move, group), layout.boxes[i], layout);
+    drawShard(layer, `shard${group.id}`, describeShard(shard, move, group, context), layout.boxes[i], layout);
     drawOtherShards(layer, group, layout.boxes[i], context);
   });
   if (TRANSFERS[move?.phase]) {
@@ -88,7 +99,7 @@ function drawPhases(layer, current, {layout: {phases: {x: left, y, width, height
   PHASES.forEach((phase, i) => {
     const name = `${phase}${onPhase ? 'Button' : ''}`;
     const button = onPhase && {role: 'button', tabindex: 0, 'aria-label': `pause at ${labels[i]}`, 'aria-pressed': phase === model.map.pauseAt};
-    const element = layer.put(name, 'g', {class: `phase ${i < current ? 'done' : i === current ? 'current' : ''}`, ...button});
+    const element = layer.put(name, 'g', {class: `phase ${i < current ? 'done' : i === current ? 'current' : current < 0 && !onPhase && phase === model.map.pauseAt ? 'planned' : ''}`, ...button});
     element.onclick = () => onPhase?.(phase);
     const put = layer.childrenOf(element, name);
     const step = widths[i] + padding;
@@ -126,7 +137,7 @@ function drawGroup(layer, group, {x, y}, context) {
 }
 
 /** Draws a node that can be clicked, and returns the word for its state or role. */
-function drawNode(layer, group, node, {x, y, r}, {frame, scene, layout: {font}}) {
+function drawNode(layer, group, node, {x, y, r}, {frame, scene, layout: {font, isCompact}}) {
   const reported = frame.nodes.find(each => each.id === node.id);
   const isLeader = node.name === group.leader;
   const state = node.isDown ? reported?.state ?? 'down' : isLeader ? 'leader' : '';
@@ -141,11 +152,11 @@ function drawNode(layer, group, node, {x, y, r}, {frame, scene, layout: {font}})
   if (!node.isDown && scene.preview.ofNode(node.name)) {
     put('circle', {class: 'coming', cx: x, cy: y, r: r + 6});
   }
-  return !node.isDown && scene.preview.ofNode(node.name) ? `next: ${scene.preview.ofNode(node.name)}` : state;
+  return !node.isDown && scene.preview.ofNode(node.name) ? `${isCompact ? 'to' : 'next:'} ${scene.preview.ofNode(node.name)}` : state;
 }
 
 /** Returns what a group has of the shard: its state, and the share of the keys. */
-function describeShard(shard, move, group) {
+function describeShard(shard, move, group, {figure, frame}) {
   const common = {id: shard.id, keys: shard.keys, style: group};
   const isCopying = !!TRANSFERS[move?.phase];
   if (isCopying && group.id === move.to) {
@@ -154,9 +165,16 @@ function describeShard(shard, move, group) {
   } else if (isCopying && move.phase === 'freeze') {
     return {...common, share: 1, state: 'frozen', kind: 'blocked'};
   } else if (group === shard.server) {
-    return {...common, share: 1, state: group.problem ? 'unavailable' : 'serving', kind: group.problem ? 'blocked' : ''};
+    const value = figure && shard.keys === 1 ? findLessonValue(shard, group, frame) : '';
+    return {...common, value, share: 1, state: group.problem ? 'unavailable' : 'serving', kind: group.problem ? 'blocked' : ''};
   }
   return move?.phase ? {...common, share: 1, state: 'old copy', kind: 'copy'} : move && {...common, share: 0, state: 'moved', kind: 'gone'};
+}
+
+/** Returns the lesson's key with its value, such as `lesson=Agra`, if the group has committed that write since it got the shard. */
+function findLessonValue(shard, group, frame) {
+  const last = listCommittedEntries(group, frame).findLast(({text}) => /^(delete )?lesson\b/.test(text) || text === `install shard ${shard.id}`);
+  return /^lesson(\.tmp\d+)?=\S+$/.test(last?.text) ? last.text : '';
 }
 
 function drawShard(layer, name, shard, box, layout) {
@@ -174,6 +192,8 @@ function drawShard(layer, name, shard, box, layout) {
   const shapes = Array.from({length: Math.round(Math.min(marks.max, shard.keys) * shard.share)},
     (_, i) => shard.style.shape(x + padding + (i % 12 + 0.5) * marks.step, y + marks.y + Math.floor(i / 12) * 24, marks.radius));
   put('path', {class: `shape ${shard.style.colour}`, d: shapes.join('')});
+  put('text', {class: 'value', x: x + padding + marks.step + 4, y: y + marks.y + font.medium / 3, style: fontSize(font.medium)},
+    truncate(shard.value ?? '', width - 2 * padding - marks.step - 4, font.medium));
 }
 
 function drawOtherShards(layer, group, box, {shard: {id}, model, layout}) {
@@ -203,7 +223,7 @@ function drawOtherShards(layer, group, box, {shard: {id}, model, layout}) {
  */
 function drawClient(layer, groups, {figure, slide, model, layout}) {
   const cached = model.byId.get(slide.cachedGroup);
-  const requests = slide.requests.flatMap(request => {
+  const requests = (slide.waits === 'guess' ? slide.earlierRequests : slide.requests).flatMap(request => {
     const shard = model.shards[Math.floor(hashSlot(request.command.split(' ')[1] ?? '') * model.shards.length / SLOT_COUNT)];
     const group = model.byId.get(request.group) ?? (request.other && cached || shard.server || shard.owner);
     const refusal = request.attempts > 1 && cached && cached !== group && {...request, group: cached, state: 'failed', reply: 'wrong group', step: '1. '};

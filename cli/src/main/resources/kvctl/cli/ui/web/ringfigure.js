@@ -26,14 +26,15 @@ export function drawRingStage(layer, {figure, isNarrow}) {
     Object.entries(STAGES).forEach(([stage, title], i) =>
       layer.put(stage, 'text', {class: stage === figure.stage ? 'strong' : 'faint', x: 400, y: -192 + 34 * i}, `${i + 1}  ${title}`));
   }
-  if (moved.length && !isNarrow) {
-    layer.put('legend', 'text', {class: 'soft', x: -346, y: 190}, '● moved');
-    layer.put('legendStays', 'text', {class: 'soft', x: -346, y: 218}, '○ stayed');
+  if (moved.length) {
+    const [x, y] = isNarrow ? [140, 237] : [-346, 190];
+    layer.put('legend', 'text', {class: 'soft', x, y}, '● moved');
+    layer.put('legendStays', 'text', {class: 'soft', x, y: y + 28}, '○ stayed');
   }
   if (figure.stage !== 'keys') {
     drawShares(layer, figure, styles.slice(0, figure.members), isNarrow ? {x: -225, y: 265} : {x: 400, y: 8});
   }
-  return isNarrow ? `-250 -235 500 ${560 + 46 * figure.members}` : '-370 -235 1280 470';
+  return isNarrow ? `-262 -235 524 ${560 + 46 * figure.members}` : '-370 -235 1280 470';
 }
 
 /** Draws stored keys as dots at their hash slots, inside the real shards, and returns the view box. A dot's distance from the centre means nothing. */
