@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
@@ -196,6 +197,32 @@ final class HttpListTest {
             for (MemoryShare share : List.of(budget.share(Share.GATEWAY_REQUESTS), budget.share(Share.RESPONSES))) {
                 await().atMost(Duration.ofMinutes(1)).until(() -> share.usedBytes() == 0);
                 assertThat(share.peakBytes()).isBetween(8L << 20, share.limitBytes());
+            }
+        }
+    }
+
+    @Test
+    void A1_listsThatWaitForAnUnavailableGroupLeaveMemoryForLargeWrites(@TempDir Path otherDirectory) throws Exception {
+        String settings = TestCluster.STABLE_LEADER_SETTINGS + "\nanswer_within: 60s";
+        List<RawClient> waiting = new ArrayList<>();
+        try (TestCluster broken = new TestCluster(otherDirectory, 2, GROUPS, settings).startAll()) {
+            broken.awaitLeader(1);
+            broken.stop(2);
+            for (int i = 0; i < 8; i++) {
+                waiting.add(new RawClient(broken.node(1)));
+                waiting.get(i).sendBytes(TestCluster.utf8Bytes("GET /v1/keys HTTP/1.0\r\n\r\n"));
+            }
+            MemoryShare requests = broken.memoryBudget(1).share(Share.GATEWAY_REQUESTS);
+            await().until(() -> requests.usedBytes() > 10 << 20);
+
+            // The key belongs to g1.
+            URI uri = URI.create("http://" + broken.node(1).address() + "/v1/kv/b");
+            HttpRequest.Builder put = HttpRequest.newBuilder(uri)
+                    .timeout(Duration.ofSeconds(12))
+                    .PUT(BodyPublishers.ofByteArray(new byte[2 << 20]));
+            assertThat(HttpRetries.sendForStatusAndBody(HTTP, put)).isEqualTo("200 ok");
+            for (RawClient each : waiting) {
+                each.close();
             }
         }
     }

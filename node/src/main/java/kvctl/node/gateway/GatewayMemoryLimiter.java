@@ -9,6 +9,7 @@ import kvctl.node.memory.MemoryBudget.Share;
 import kvctl.node.memory.MemoryReservation;
 import kvctl.node.memory.MemoryShare;
 import kvctl.node.net.MemoryPool;
+import kvctl.protocol.Limits;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +25,10 @@ public final class GatewayMemoryLimiter {
     private final MemoryBudget budget;
     private final MemoryShare unreadResponses;
     private final MemoryPool requests;
+
+    /** The part of {@link #requests} that lists may hold or wait for. It is not counted in the budget a second time. */
+    private final MemoryPool listQuota;
+
     private final long reservationTimeoutMs;
     private final long readTimeoutMs;
     private final WatchEventMemoryBudget eventBudget;
@@ -40,6 +45,8 @@ public final class GatewayMemoryLimiter {
         this.budget = budget;
         this.unreadResponses = budget.share(Share.RESPONSES);
         this.requests = new MemoryPool(budget.limitBytes(Share.GATEWAY_REQUESTS), budget.share(Share.GATEWAY_REQUESTS));
+        long listBytes = budget.limitBytes(Share.GATEWAY_REQUESTS) - Limits.MAX_VALUE_BYTES;
+        this.listQuota = new MemoryPool(listBytes, new MemoryShare(listBytes));
         this.eventBudget = new WatchEventMemoryBudget(budget.unreadEventBytes(), this::adjustQueuedResponseBytes);
         this.reservationTimeoutMs = reservationTimeoutMs;
         this.readTimeoutMs = readTimeoutMs;
@@ -52,11 +59,35 @@ public final class GatewayMemoryLimiter {
      * @param onRejected runs instead if the memory does not become available before the request's deadline
      */
     public void reserve(long bytes, Consumer<MemoryReservation> onGranted, Runnable onRejected) {
-        MemoryReservation reservation = requests.tryReserveFairly(bytes);
+        reserveIn(requests, bytes, onGranted, onRejected);
+    }
+
+    /**
+     * Reserves memory for a list of keys, as {@link #reserve} does. Lists first wait for each other, and leave memory
+     * for a large write. Otherwise lists that wait for an unavailable group would delay the writes to all groups.
+     */
+    public void reserveForList(long bytes, Consumer<MemoryReservation> onGranted, Runnable onRejected) {
+        Consumer<MemoryReservation> onAdmitted = quota -> reserve(
+                bytes,
+                memory -> onGranted.accept(new MemoryReservation(
+                        released -> {
+                            memory.release();
+                            quota.release();
+                        },
+                        bytes)),
+                () -> {
+                    quota.release();
+                    onRejected.run();
+                });
+        reserveIn(listQuota, bytes, onAdmitted, onRejected);
+    }
+
+    private void reserveIn(MemoryPool pool, long bytes, Consumer<MemoryReservation> onGranted, Runnable onRejected) {
+        MemoryReservation reservation = pool.tryReserveFairly(bytes);
         if (reservation != null) {
             onGranted.accept(reservation);
         } else {
-            requests.enqueue(bytes, reservationTimeoutMs, eventLoop, onGranted, onRejected);
+            pool.enqueue(bytes, reservationTimeoutMs, eventLoop, onGranted, onRejected);
         }
     }
 

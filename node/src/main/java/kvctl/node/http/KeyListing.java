@@ -62,10 +62,11 @@ final class KeyListing {
                 // The page now counts towards the budget for responses.
                 .whenComplete((ignored, failure) -> reservation.release());
         gateway.memory()
-                .reserve(
+                .reserveForList(
                         RESERVED_BYTES,
                         onGranted,
-                        () -> respond.accept(unavailableReply("Too many large requests are being processed.")));
+                        () -> respond.accept(
+                                unavailableReply("Too many lists or large requests are being processed.")));
     }
 
     private CompletableFuture<HttpReply> readPage() {

@@ -89,7 +89,8 @@ paths:
       summary: Lists one page of the keys under a prefix, in byte order.
       description: >-
         A page may have fewer keys than the limit, or none. The list is complete when a page has no `next_cursor`.
-        It is not a snapshot, but a watch from the first page's `position` reports every change that it lacks.
+        It is not a snapshot, but a watch from the first page's `position` reports every change that the list does not
+        contain.
       parameters:
         - { name: prefix, in: query, description: 'The start of the keys to list.', schema: { type: string } }
         - { name: cursor, in: query, description: 'The `next_cursor` of the previous page.', schema: { type: string } }
@@ -569,7 +570,7 @@ components:
       type: object
       required: [error]
       properties:
-        error: { type: string, description: 'The cause, for people.' }
+        error: { type: string, description: 'A human-readable error message.' }
     Item:
       type: object
       properties:
