@@ -325,8 +325,12 @@ final class CertsCommand implements Callable<Integer> {
         } else if (Files.notExists(tokens)) {
             throw nothingToRotateError(name);
         }
-        List<String> old = AccessTokenParser.parseAllTokens(
-                AccessTokenParser.requireToken(name, AccessTokenParser.readFile(tokens)));
+        String text = AccessTokenParser.readFile(tokens);
+        List<String> old = AccessTokenParser.parseAllTokens(text);
+        if (name.equals(AccessPolicy.READ_TOKEN_FILE) && old.size() < (step == RotationStep.ADD ? 1 : 2)) {
+            return false; // The file may be empty, or may have been created after this rotation began.
+        }
+        AccessTokenParser.requireToken(name, text);
         String added = Files.exists(markerFile)
                 ? AccessTokenParser.parseFirstToken(AccessTokenParser.readFile(markerFile))
                 : "";

@@ -84,6 +84,18 @@ final class CertsCommandTest {
     }
 
     @Test
+    void readTokenThatIsEmptyOrWasCreatedDuringARotationIsLeftAlone() throws IOException {
+        Files.writeString(certsDir.resolve("admin.token"), "old admin\n");
+        Files.writeString(certsDir.resolve("read.token"), "# none\n");
+        runCerts(0, "--new-tokens", "add");
+        Files.writeString(certsDir.resolve("read.token"), "late\n");
+        runCerts(0, "--new-tokens", "switch");
+        runCerts(0, "--new-tokens", "drop");
+        assertThat(readLines("read.token")).containsExactly("late");
+        assertThat(readLines("admin.token")).hasSize(1).doesNotContain("old admin");
+    }
+
+    @Test
     void readTokenIsRotatedWithTheOthers() throws IOException {
         Files.writeString(certsDir.resolve("admin.token"), "old admin\n");
         Files.writeString(certsDir.resolve("read.token"), "old\n");
