@@ -34,7 +34,7 @@ final class SampleWritesIT {
     private KvctlRunner kvctl;
 
     @Test
-    void chartShowsGapAfterLeaderIsKilledAndKeysAreDeleted() throws Exception {
+    void chartShowsGapDuringOutageAndKeysAreDeleted() throws Exception {
         assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
         kvctl = SharedCluster.acquire();
         KvctlRunner.RunningCommand ui = kvctl.startCommand("ui", "--share", "127.0.0.1");
@@ -48,7 +48,7 @@ final class SampleWritesIT {
             assertThat(page.evaluate("document.getElementById('ran').textContent"))
                     .isEqualTo("kvctl bench --rate 50 --mix 0/100");
             page.awaitAccessible();
-            assertKilledLeaderLeavesGap(page);
+            assertOutageLeavesGap(page);
 
             page.click(SWITCH);
             page.awaitExpressionValue(IS_ON, "false");
@@ -80,12 +80,13 @@ final class SampleWritesIT {
         await().atMost(Duration.ofSeconds(60)).until(() -> !sampleKeys().isEmpty());
     }
 
-    private void assertKilledLeaderLeavesGap(BrowserPage page) throws Exception {
+    private void assertOutageLeavesGap(BrowserPage page) throws Exception {
         page.awaitExpressionValue(CHART_SHAPE + ".endsWith('^')", "true");
-        String before = page.evaluate(CHART_SHAPE);
-        kvctl.run("kill", "leader:g1").assertSuccess();
-        page.awaitExpressionValue(CHART_SHAPE + ".slice(" + before.length() + ").includes('_^')", "true");
+        // Without a majority, the gap lasts until it is seen. An election can be too short for the chart to reach zero.
+        kvctl.run("kill", "n1", "n2").assertSuccess();
+        page.awaitExpressionValue(CHART_SHAPE + ".endsWith('_')", "true");
         kvctl.run("mend").assertSuccess();
+        page.awaitExpressionValue(CHART_SHAPE + ".endsWith('_^')", "true");
     }
 
     private void assertLessonStopsWrites(BrowserPage page) throws Exception {

@@ -90,8 +90,12 @@ final class Elections {
      */
     static void elect(ScenarioContext context, String candidate, String voter, Action appends) {
         if (!campaign(context, candidate, voter, appends, Integer.MAX_VALUE)) {
-            throw new CaseSkippedException("kvctl could not make a chosen node the leader");
+            throw notElectedException();
         }
+    }
+
+    static CaseSkippedException notElectedException() {
+        return new CaseSkippedException("kvctl could not make a chosen node the leader");
     }
 
     /** Gives a node the chance to become the leader, which a correct voter may deny. */

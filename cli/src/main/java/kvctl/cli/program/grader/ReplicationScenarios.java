@@ -11,7 +11,6 @@ import kvctl.cli.program.grader.ScenarioClient.Attempt;
 import kvctl.cli.program.grader.ScenarioNetwork.Action;
 import kvctl.cli.program.grader.ScenarioNetwork.Message;
 import kvctl.cli.program.grader.ScenarioNetwork.Rule;
-import kvctl.cli.verify.harness.CaseSkippedException;
 
 /** The scenarios for the rules of log replication and of reads. Sections (§) refer to the Raft paper. */
 final class ReplicationScenarios {
@@ -273,7 +272,7 @@ final class ReplicationScenarios {
         network.setRule(message ->
                 isEntrySent.get() && message.isOnLink(voter, leader) ? Action.HOLD : onlyLeader.decide(message));
         if (!context.await(() -> network.countElectionsWon(leader) > winsBefore, context.progressLimitMs())) {
-            throw new CaseSkippedException("kvctl could not make a chosen node the leader");
+            throw Elections.notElectedException();
         }
         context.logStep("%s is elected", leader);
         context.await(network.store()::hasHeldMessages, 2 * APPENDS_TO_REPLICATE * context.graceMs());
