@@ -98,17 +98,21 @@ final class LectureIT {
 
     @AfterAll
     static void stopEverything() throws Exception {
-        if (phone != null) {
-            phone.close();
-        }
         if (ui != null) {
             ui.process().destroyForcibly();
         }
         if (kvctl != null) {
             kvctl.cleanUp();
         }
-        if (page != null) {
-            page.close(); // Last, because it fails if a script of the page has failed.
+        // The browsers are closed last, because that fails if a script of their page has failed.
+        try {
+            if (phone != null) {
+                phone.close();
+            }
+        } finally {
+            if (page != null) {
+                page.close();
+            }
         }
     }
 

@@ -25,7 +25,7 @@ final class RaftGroupCommandRunner extends SimulatedCommandRunner {
     RaftGroupCommandRunner(SimulatedRaftGroup group) {
         super(group, COMMANDS);
         this.group = group;
-        this.client = new SimulatedGroupClient(group);
+        this.client = group.client;
     }
 
     /** Returns whether this runner supports the command and all of its options. */

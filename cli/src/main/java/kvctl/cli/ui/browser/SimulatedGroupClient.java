@@ -48,7 +48,7 @@ final class SimulatedGroupClient {
     }
 
     /** Returns the summary that a node reports for an entry of its log. */
-    static String describeLogEntry(SimNode node, Entry entry) {
+    String describeLogEntry(SimNode node, Entry entry) {
         boolean isSkipped = entry.index() <= node.status(GROUP_ID).lastApplied()
                 && isDuplicate(node, entry)
                 && decodeWrite(entry).op() == Op.APPEND;
@@ -56,11 +56,12 @@ final class SimulatedGroupClient {
     }
 
     /** Returns whether an earlier entry of the node's log has the same request id. */
-    private static boolean isDuplicate(SimNode node, Entry entry) {
+    private boolean isDuplicate(SimNode node, Entry entry) {
         Request.Tag id =
                 entry.kind() == Entry.EntryKind.COMMAND ? decodeWrite(entry).tag() : null;
+        // The log is searched only for ids that a command has given, because this client never repeats one by itself.
         return id != null
-                && id.sessionRandom() != SESSION_RANDOM
+                && writesByRequestId.containsKey(id)
                 && node.replicas().logTail(GROUP_ID, Integer.MAX_VALUE).stream()
                         .filter(each -> each.index() < entry.index() && each.kind() == Entry.EntryKind.COMMAND)
                         .anyMatch(each -> decodeWrite(each).tag().equals(id));

@@ -34,6 +34,8 @@ final class SimulatedRaftGroup extends SimulatedCluster {
     /** Limits that travel time in virtual time, where it must stay far below the election timeout. */
     private static final int MAX_VIRTUAL_MESSAGE_MS = 50;
 
+    final SimulatedGroupClient client = new SimulatedGroupClient(this);
+
     private final SimCluster cluster;
     private final ShardMap map;
     private final Map<Integer, NodeTracker> nodes = new LinkedHashMap<>();
@@ -74,10 +76,7 @@ final class SimulatedRaftGroup extends SimulatedCluster {
                 diagnostics = new NodeSight(node.nodeId(), nowMs(), List.of(replica), List.of());
                 entries = node.replicas().logTail(GROUP_ID, REPORTED_ENTRY_COUNT).stream()
                         .map(entry -> new EntryText(
-                                GROUP_ID,
-                                entry.index(),
-                                entry.term(),
-                                SimulatedGroupClient.describeLogEntry(node, entry)))
+                                GROUP_ID, entry.index(), entry.term(), client.describeLogEntry(node, entry)))
                         .toList();
             }
             return new ClusterSnapshot.ObservedNode(

@@ -7,6 +7,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
@@ -112,7 +113,11 @@ final class WebLessonView implements LessonView {
     }
 
     @Override
-    public void showRestoring(boolean restoring) {
+    public synchronized void showRestoring(boolean restoring) {
+        // A restore repeats the steps with a new request id, so the old one must not stay in the picture.
+        Predicate<ClientRequest> hasRequestId = request -> request.command().contains("--request-id");
+        requests.removeIf(hasRequestId);
+        earlierRequests = earlierRequests.stream().filter(hasRequestId.negate()).toList();
         isRestoring = restoring;
         awaitedCondition = null;
         publishSlide();

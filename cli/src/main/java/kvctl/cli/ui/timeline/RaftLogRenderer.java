@@ -13,6 +13,7 @@ import kvctl.cli.core.monitor.ReplicaLogComparison;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
+import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
@@ -117,7 +118,8 @@ final class RaftLogRenderer {
                         ? null
                         : texts.textAt(replica, index);
                 if (text != null) {
-                    byTerm.put(replica.termAt(index), text + " (term " + replica.termAt(index) + ")");
+                    long term = replica.termAt(index);
+                    byTerm.put(term, LogCommandFormatter.withoutRequestId(text) + " (term " + term + ")");
                 }
             }
             if (!byTerm.isEmpty()) {

@@ -201,7 +201,7 @@ function drawOtherShards(layer, group, box, {shard: {id}, model, layout}) {
   const rate = others.reduce((sum, shard) => sum + shard.rate, 0);
   const hasLoad = rate >= 10; // The lesson's own requests are not a load.
   if (layout.isCompact) {
-    const text = group.problem ? `${others.length} more unavailable` : hasLoad ? `${others.length} more: ${rate} req/s` : formatCount(others.length, 'other shard');
+    const text = group.problem ? `${others.length} more unavailable` : hasLoad ? `others: ${rate} req/s` : formatCount(others.length, 'other shard');
     layer.put(`others${group.id}`, 'text', {class: `middle ${group.problem ? 'bad' : 'soft'}`, x: box.x + layout.box.width / 2, y: box.y + 103,
       style: fontSize(layout.font.small)}, text);
     return;

@@ -31,7 +31,9 @@ export function drawMigrationLogs(layer, group, {x, y, width, height: maxHeight}
     .map(node => ({...node, name: scene.name(node.id), replica: node.replicas.find(each => each.group === group.id)}));
   const replicas = members.flatMap(({replica}) => replica ?? []);
   const last = Math.max(1, ...replicas.map(replica => replica.last));
-  const freeze = listCommittedEntries(group, frame).findLast(({text}) => text === `freeze shard ${shard.id}`)?.index;
+  // A freeze belongs to an earlier migration if the shard has returned to the group since then.
+  const latest = listCommittedEntries(group, frame).findLast(({text}) => text === `freeze shard ${shard.id}` || text === `install shard ${shard.id}`);
+  const freeze = latest?.text.startsWith('freeze') ? latest.index : undefined;
   const step = Math.min(isNarrow ? 54 : 72, (maxHeight - HEADER_HEIGHT - LEGEND_HEIGHT) / members.length);
   const height = HEADER_HEIGHT + members.length * step + LEGEND_HEIGHT;
 

@@ -109,6 +109,16 @@ final class ReplayableSimulationTest {
     }
 
     @Test
+    void retryWithTheIdThatTheClientChoseIsSkipped() {
+        ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(1, List.of());
+        SimulatedLessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
+        LessonCluster.CommandRunMode mode = LessonCluster.CommandRunMode.QUIET;
+        cluster.runCommand("append k x", mode);
+        cluster.runCommand("append k x --request-id 1-51a7000000000000-1", mode);
+        assertThat(cluster.runCommand("get k", mode).output()).isEqualTo("x");
+    }
+
+    @Test
     void leaderIsElectedWithinOneSecond() {
         for (int seed = 1; seed <= 200; seed++) {
             ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(seed, List.of());

@@ -102,6 +102,11 @@ public final class LogCommandFormatter {
         return text + " if " + abbreviate(first.key(), MAX_KEY_BYTES) + (isVersionCheck ? " v" + first.number() : " …");
     }
 
+    /** Removes the request id from the summary of an append, but keeps its outcome. */
+    public static String withoutRequestId(String summary) {
+        return REQUEST_ID.matcher(summary).replaceFirst("$1");
+    }
+
     /**
      * Converts a summary to the stable form that scripts read, which omits the refusal of a write, the request id of
      * an append and the version that a transaction expects.

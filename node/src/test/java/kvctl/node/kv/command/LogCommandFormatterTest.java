@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import java.util.Random;
+import java.util.stream.Stream;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
@@ -58,6 +59,10 @@ final class LogCommandFormatterTest {
         assertThat(List.of(append, append + LogCommandFormatter.DUPLICATE_SUFFIX))
                 .extracting(LogCommandFormatter::toStableSummary)
                 .containsOnly("log+=x");
+        assertThat(Stream.of("", LogCommandFormatter.DUPLICATE_SUFFIX)
+                        .map(outcome ->
+                                LogCommandFormatter.withoutRequestId("a+=b (sent with request id 1-2-3)" + outcome)))
+                .containsExactly("a+=b", "a+=b (duplicate: skipped)");
         assertThat(LogCommandFormatter.toStableSummary("a=b (duplicate: skipped)"))
                 .isEqualTo("a=b (duplicate: skipped)");
     }
