@@ -202,6 +202,7 @@ final class HttpListTest {
     }
 
     @Test
+    @Tag("slow")
     void A1_listsThatWaitForAnUnavailableGroupLeaveMemoryForLargeWrites(@TempDir Path otherDirectory) throws Exception {
         String settings = TestCluster.STABLE_LEADER_SETTINGS + "\nanswer_within: 60s";
         List<RawClient> waiting = new ArrayList<>();
