@@ -296,8 +296,8 @@ final class VisualizationIT {
     }
 
     /**
-     * Whenever the web UI shows the same node states before and after a {@code status} call, the output of
-     * {@code status} must match them.
+     * Whenever the web UI shows the same node states before a {@code status} call and for a second after it, the output
+     * of {@code status} must match them.
      */
     @Tag("full")
     @Tag("alone")
@@ -324,9 +324,15 @@ final class VisualizationIT {
                 if (!status.isEmpty()
                         && !before.isEmpty()
                         && page.evaluate(nodeLabels).equals(before)) {
-                    assertThat(before).as(status).matches(expectedNodeStatesRegex(status));
-                    seen.addAll(List.of(before.replaceAll("n\\d: ", "").split(",")));
-                    compared++;
+                    if (before.matches(expectedNodeStatesRegex(status))) {
+                        seen.addAll(List.of(before.replaceAll("n\\d: ", "").split(",")));
+                        compared++;
+                    } else {
+                        // The web UI polls, so it shows a change slightly later than the command sees it.
+                        await(before + " against " + status)
+                                .atMost(Duration.ofSeconds(1))
+                                .until(() -> !page.evaluate(nodeLabels).equals(before));
+                    }
                 }
             }
         } finally {
@@ -342,7 +348,10 @@ final class VisualizationIT {
      * {@code status}.
      */
     private static String expectedNodeStatesRegex(String status) {
-        Map<String, String> names = Map.of("down", "(killed|stopped|died|down)", "silent", "(paused|not responding)");
+        // The field "state" keeps its released value "down" for a node whose "condition" is "starting".
+        String starting = status.contains("\"condition\":\"starting\"") ? "|starting" : "";
+        Map<String, String> names =
+                Map.of("down", "(killed|stopped|died|down" + starting + ")", "silent", "(paused|not responding)");
         Pattern node = Pattern.compile("\"node\":\"(n\\d)\",\"node_id\":\\d,\"state\":\"(\\w+)\""
                 + "(?:(?!\"node\":).)*?(?:\"group\":\"g1\",\"role\":\"([\\w-]+)\"|\"problem\")");
         return node.matcher(status)
