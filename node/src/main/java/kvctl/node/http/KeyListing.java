@@ -32,10 +32,8 @@ import org.jspecify.annotations.Nullable;
  * the cluster's default is, so every change is either visible to it or comes after that position.
  */
 final class KeyListing {
-    /** A page ends with the batch of rows that reaches this size, and a batch is at most the scan's whole buffer. */
-    private static final int TARGET_PAGE_BYTES = Limits.TARGET_PAGE_BYTES;
-
-    private static final int RESERVED_BYTES = TARGET_PAGE_BYTES + EmbeddedClients.MAX_SCAN_BUFFER_BYTES;
+    /** A page ends with the batch of rows that reaches the target size, and a batch is at most the scan's buffer. */
+    private static final int RESERVED_BYTES = Limits.TARGET_PAGE_BYTES + EmbeddedClients.MAX_SCAN_BUFFER_BYTES;
 
     private final ListRequest request;
     private final Gateway gateway;
@@ -101,7 +99,7 @@ final class KeyListing {
             batch.forEach(row -> rowBytes += row.key().length + row.value().length);
             boolean isLastBatch = batch.isEmpty()
                     || rows.size() > request.limit()
-                    || rowBytes >= TARGET_PAGE_BYTES
+                    || rowBytes >= Limits.TARGET_PAGE_BYTES
                     || gateway.clients().remainingMs(receivedAtMs) < MonotonicClock.nowMs() - receivedAtMs;
             return isLastBatch ? CompletableFuture.completedFuture(!batch.isEmpty()) : collectRows(scan);
         });

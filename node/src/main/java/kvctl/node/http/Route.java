@@ -61,7 +61,7 @@ enum Route {
     }
 
     /** Returns the request's path, with one character for each byte. */
-    static String decodePath(HttpRequest request) throws HttpException {
+    private static String decodePath(HttpRequest request) throws HttpException {
         try {
             return new QueryStringDecoder(request.uri(), ISO_8859_1).path();
         } catch (IllegalArgumentException e) {

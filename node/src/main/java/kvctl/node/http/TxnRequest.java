@@ -49,13 +49,13 @@ record TxnRequest(Txn txn, @Nullable RequestId id) {
         }
 
         boolean has(String name) {
-            return remaining.containsKey(name) || remaining.containsKey(name + "_base64");
+            return remaining.containsKey(name) || remaining.containsKey(name + Json.BASE64_SUFFIX);
         }
 
         byte[] takeBytes(String name) throws HttpException {
             try {
-                return remaining.containsKey(name + "_base64")
-                        ? Base64.getDecoder().decode(takeString(name + "_base64"))
+                return remaining.containsKey(name + Json.BASE64_SUFFIX)
+                        ? Base64.getDecoder().decode(takeString(name + Json.BASE64_SUFFIX))
                         : takeString(name).getBytes(UTF_8);
             } catch (IllegalArgumentException e) {
                 throw invalidTxn("The " + name + "_base64 of " + location + " is not Base64");
