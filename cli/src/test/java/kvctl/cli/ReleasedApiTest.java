@@ -1,45 +1,90 @@
 package kvctl.cli;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Executable;
 import java.lang.reflect.Field;
 import java.lang.reflect.GenericArrayType;
+import java.lang.reflect.Member;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 import java.lang.reflect.WildcardType;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import kvctl.ReleasedNames;
 import kvctl.node.topology.TopologyException;
+import kvctl.protocol.Hello;
+import kvctl.protocol.Internal;
 import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 
 /**
  * Checks that programs written against a release still compile and link. The API consists of the public types of {@code
  * kvctl.client}, {@code kvctl.check}, {@code kvctl.cluster} and {@code kvctl.cluster.junit}, and transitively of all
- * types that they expose or throw.
+ * types that they expose or throw. An {@link Internal} type or member belongs to it only if it is already pinned.
  */
 final class ReleasedApiTest {
     private static final Pattern API_PACKAGE =
             Pattern.compile("(?m)^package kvctl\\.(client|check|cluster|cluster\\.junit);");
 
-    private final Set<Class<?>> visited = new HashSet<>();
-    private ReleasedNames api;
+    /** The erased signatures of each type's public members, as client class files refer to them. */
+    private final Map<String, Set<String>> listing = new HashMap<>();
+
+    private Map<String, Set<String>> released = Map.of();
 
     @Test
     void releasedTypesKeepTheirMembers() throws Exception {
-        api = new ReleasedNames("released-api.txt");
+        ReleasedNames api = new ReleasedNames("released-api.txt");
+        released = api.releasedNamesBySection();
         ProductionSources.classesWithSourceMatching(API_PACKAGE).forEach(this::addTypesToApiListing);
         // Add these exceptions to the API listing explicitly: they are unchecked, so they do not appear in any method
         // signature.
         addTypesToApiListing(UserException.class, TopologyException.class);
+        listing.forEach(api::recordNamesInCurrentBuild);
         api.assertNoneRemoved();
     }
+
+    @Test
+    void internalMembersAndTheTypesThatOnlyTheyExposeAreNotPinned() {
+        addTypesToApiListing(Example.class, Hello.class);
+
+        assertThat(listing).isEqualTo(Map.of(Example.class.getName(), Set.of("size() int")));
+    }
+
+    @Test
+    void releasedNamesStayPinnedWhenTheyAreMarkedInternal() {
+        released = Map.of(
+                Example.class.getName(), Set.of("detail() " + Detail.class.getName()),
+                Hello.class.getName(), Set.of("VERSION int"));
+
+        addTypesToApiListing(Example.class, Hello.class);
+
+        assertThat(listing.get(Example.class.getName())).containsAll(released.get(Example.class.getName()));
+        assertThat(listing.get(Hello.class.getName())).containsExactlyInAnyOrder("VERSION int", "is java.lang.Record");
+        assertThat(listing).containsKey(Detail.class.getName());
+    }
+
+    public interface Example {
+        int size();
+
+        @Internal
+        Detail detail();
+
+        @Internal
+        interface Nested {}
+    }
+
+    public interface Detail {}
 
     /** Adds to the API listing every public kvctl class among the given types and their type arguments. */
     private void addTypesToApiListing(Type... types) {
@@ -56,66 +101,83 @@ final class ReleasedApiTest {
                 addTypesToApiListing(array.getComponentType());
             } else if (type instanceof Class<?> rawClass
                     && isKvctlClass(rawClass)
-                    && isPublic(rawClass)
-                    && visited.add(rawClass)) {
-                api.recordNamesInCurrentBuild(rawClass.getName(), collectSignatures(rawClass));
+                    && isApi(rawClass)
+                    && listing.putIfAbsent(rawClass.getName(), new HashSet<>()) == null) {
+                addSupertypesAndNestedTypes(rawClass);
+                addMembers(rawClass);
             }
         }
     }
 
-    /**
-     * Returns the erased signatures of a type's public members, as client class files refer to them, and visits the
-     * types that they mention.
-     */
-    private Set<String> collectSignatures(Class<?> type) {
-        Set<String> signatures = new HashSet<>();
+    private void addSupertypesAndNestedTypes(Class<?> type) {
         addTypesToApiListing(type.getGenericSuperclass());
         addTypesToApiListing(type.getGenericInterfaces());
         addTypesToApiListing(type.getClasses());
         if (type.isSealed()) {
             addTypesToApiListing(type.getPermittedSubclasses());
         }
-        if (type.getSuperclass() != null && type.getSuperclass() != Object.class && isPublic(type.getSuperclass())) {
-            signatures.add("is " + type.getSuperclass().getTypeName());
-        }
-        Arrays.stream(type.getInterfaces())
-                .filter(ReleasedApiTest::isPublic)
-                .forEach(each -> signatures.add("is " + each.getTypeName()));
+        Stream.concat(Stream.ofNullable(type.getSuperclass()), Arrays.stream(type.getInterfaces()))
+                .filter(supertype -> supertype != Object.class && isApi(supertype))
+                .forEach(supertype -> listing.get(type.getName()).add("is " + supertype.getTypeName()));
+    }
+
+    private void addMembers(Class<?> type) {
         for (Field field : type.getFields()) {
-            addTypesToApiListing(field.getGenericType());
-            signatures.add(field.getName() + " " + field.getType().getTypeName());
+            if (addSignature(
+                    type, field, field.getName() + " " + field.getType().getTypeName())) {
+                addTypesToApiListing(field.getGenericType());
+            }
         }
         for (Constructor<?> constructor : type.getConstructors()) {
-            addExecutableSignature(constructor, "new", "", signatures);
+            addExecutable(type, constructor, "new", "");
         }
         for (Method method : type.getMethods()) {
             if (isKvctlClass(method.getDeclaringClass()) && !method.isBridge()) {
-                addTypesToApiListing(method.getGenericReturnType());
                 String name = (Modifier.isStatic(method.getModifiers()) ? "static " : "") + method.getName();
-                addExecutableSignature(
-                        method, name, " " + method.getReturnType().getTypeName(), signatures);
+                if (addExecutable(
+                        type, method, name, " " + method.getReturnType().getTypeName())) {
+                    addTypesToApiListing(method.getGenericReturnType());
+                }
             }
         }
-        return signatures;
     }
 
-    private void addExecutableSignature(Executable executable, String name, String result, Set<String> signatures) {
-        addTypesToApiListing(executable.getGenericParameterTypes());
-        addTypesToApiListing(executable.getGenericExceptionTypes());
+    private boolean addExecutable(Class<?> type, Executable executable, String name, String result) {
         String call = Arrays.stream(executable.getParameterTypes())
                 .map(Class::getTypeName)
                 .collect(Collectors.joining(", ", name + "(", ")"));
-        signatures.add(call + result);
-        for (Class<?> exception : executable.getExceptionTypes()) {
-            signatures.add(call + " throws " + exception.getTypeName());
+        if (!addSignature(type, executable, call + result)) {
+            return false;
         }
+        addTypesToApiListing(executable.getGenericParameterTypes());
+        addTypesToApiListing(executable.getGenericExceptionTypes());
+        for (Class<?> exception : executable.getExceptionTypes()) {
+            listing.get(type.getName()).add(call + " throws " + exception.getTypeName());
+        }
+        return true;
+    }
+
+    /** Adds the member's signature and returns true, unless the member is internal and was never released. */
+    private <M extends Member & AnnotatedElement> boolean addSignature(Class<?> type, M member, String signature) {
+        boolean isInternal = member.isAnnotationPresent(Internal.class) || isInternal(member.getDeclaringClass());
+        if (isInternal && !released.getOrDefault(type.getName(), Set.of()).contains(signature)) {
+            return false;
+        }
+        listing.get(type.getName()).add(signature);
+        return true;
+    }
+
+    private boolean isApi(Class<?> type) {
+        return Modifier.isPublic(type.getModifiers()) && (!isInternal(type) || released.containsKey(type.getName()));
+    }
+
+    private static boolean isInternal(Class<?> type) {
+        return type.isAnnotationPresent(Internal.class)
+                || type.getPackage().isAnnotationPresent(Internal.class)
+                || (type.getEnclosingClass() != null && isInternal(type.getEnclosingClass()));
     }
 
     private static boolean isKvctlClass(Class<?> type) {
         return type.getName().startsWith("kvctl.");
-    }
-
-    private static boolean isPublic(Class<?> type) {
-        return Modifier.isPublic(type.getModifiers());
     }
 }
