@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import kvctl.node.topology.InitialLayout;
 import kvctl.node.topology.Topology;
 import kvctl.text.AtomicFile;
 
@@ -18,9 +19,6 @@ import kvctl.text.AtomicFile;
 public final class BootstrapRecord {
     private static final String HARD_STATE_FILE = "promises";
 
-    /** Begins the line for a ring. The balanced placement has no line, as in the records of older releases. */
-    private static final String PLACEMENT_PREFIX = "placement ";
-
     private final Path dataDirectory;
     private final Path file;
     private final Path copyFile;
@@ -33,9 +31,8 @@ public final class BootstrapRecord {
         this.file = resolveMetadataFile(dataDirectory, "origin");
         this.copyFile = resolveMetadataFile(dataDirectory, "origin.copy");
         this.isInMemory = topology.isInMemory();
-        this.membershipText = formatClusterLayout(topology);
-        this.expectedText = membershipText + "controller " + topology.controller() + "\nstorage "
-                + (isInMemory ? "memory" : "disk") + "\n";
+        this.membershipText = InitialLayout.formatWithoutController(topology);
+        this.expectedText = InitialLayout.format(topology) + "storage " + (isInMemory ? "memory" : "disk") + "\n";
     }
 
     /**
@@ -47,31 +44,6 @@ public final class BootstrapRecord {
         Path absolute = dataDirectory.toAbsolutePath();
         boolean isInRoot = absolute.normalize().getNameCount() == 1;
         return absolute.endsWith("data") && !isInRoot ? absolute.resolveSibling(name) : absolute.resolve(name);
-    }
-
-    private static String formatClusterLayout(Topology topology) {
-        StringBuilder text = new StringBuilder("shards " + topology.shards() + "\n");
-        if (topology.placement().isRing()) {
-            text.append(PLACEMENT_PREFIX)
-                    .append(topology.placement().describe())
-                    .append('\n');
-        }
-        topology.nodes().stream()
-                .filter(node -> !node.added())
-                .forEach(node -> text.append("node ")
-                        .append(node.id())
-                        .append(' ')
-                        .append(node.firstName())
-                        .append('\n'));
-        topology.groups()
-                .forEach(group -> text.append("group ")
-                        .append(group.id())
-                        .append(' ')
-                        .append(group.name())
-                        .append(' ')
-                        .append(group.nodeIds())
-                        .append('\n'));
-        return text.toString();
     }
 
     /**
@@ -133,7 +105,8 @@ public final class BootstrapRecord {
                 .filter(line -> !storedText.lines().toList().contains(line))
                 .findFirst()
                 .orElse(
-                        storedText.contains("\n" + PLACEMENT_PREFIX) && !expectedText.contains("\n" + PLACEMENT_PREFIX)
+                        storedText.contains("\n" + InitialLayout.PLACEMENT_PREFIX)
+                                        && !expectedText.contains("\n" + InitialLayout.PLACEMENT_PREFIX)
                                 ? "placement balanced"
                                 : "something is missing");
     }

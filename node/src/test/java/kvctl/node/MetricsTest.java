@@ -76,6 +76,21 @@ final class MetricsTest {
     }
 
     @Test
+    void M15_nodeWithAnotherLayoutIsReportedAsRefusing() throws Exception {
+        try (TestCluster cluster = TestCluster.ofThreeNodes(directory)) {
+            cluster.start(1);
+            Topology other =
+                    Topology.parse("other.yaml", cluster.topology.toYaml().replace("g1", "users"));
+            Node refused = Node.start(other, "n3", directory.resolve("other"), cluster.fatalErrors::add);
+            try {
+                awaitMetrics(cluster, "kvctl_peer_refused{peer=\"n3\"} 1");
+            } finally {
+                refused.stop();
+            }
+        }
+    }
+
+    @Test
     void nodeWithEmptyDiskReportsRoleNew() throws Exception {
         try (TestCluster cluster = TestCluster.ofThreeNodes(directory)) {
             cluster.start(1);

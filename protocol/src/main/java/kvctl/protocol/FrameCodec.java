@@ -209,11 +209,15 @@ public final class FrameCodec {
         out.varint(hello.maxVersion());
         // Omit the hello frame's optional trailing fields if they are unused, so that such a frame keeps its original
         // encoding.
-        if (hello.at() != 0 || !hello.token().isEmpty()) {
+        boolean hasLayout = !hello.layout().isEmpty();
+        if (hello.at() != 0 || !hello.token().isEmpty() || hasLayout) {
             out.varint(hello.at());
         }
-        if (!hello.token().isEmpty()) {
+        if (!hello.token().isEmpty() || hasLayout) {
             out.string(hello.token());
+        }
+        if (hasLayout) {
+            out.string(hello.layout());
         }
     }
 
@@ -231,6 +235,7 @@ public final class FrameCodec {
                 in.varintAsInt(),
                 in.varintAsInt(),
                 in.remaining() > 0 ? in.varintAsInt() : 0,
+                in.remaining() > 0 ? in.string() : "",
                 in.remaining() > 0 ? in.string() : "");
     }
 

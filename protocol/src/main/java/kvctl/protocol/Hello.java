@@ -19,6 +19,8 @@ import java.util.Locale;
  *     For a node, see {@link #fromLate}
  * @param token the access token that grants privileges beyond anonymous access, or empty if there is none; must never
  *     be logged
+ * @param layout internal: the initial layout of the cluster according to the connecting node; empty for a client, and
+ *     for a node of an older release
  */
 public record Hello(
         Role role,
@@ -29,7 +31,8 @@ public record Hello(
         int minVersion,
         int maxVersion,
         int at,
-        String token)
+        String token,
+        String layout)
         implements Frame {
     /** The newest protocol version that this build supports. */
     public static final int VERSION = 11;
@@ -93,6 +96,20 @@ public record Hello(
         CLIENT
     }
 
+    /** Creates a handshake message without a layout. */
+    public Hello(
+            Role role,
+            String clusterId,
+            int nodeId,
+            String name,
+            long incarnation,
+            int minVersion,
+            int maxVersion,
+            int at,
+            String token) {
+        this(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, token, "");
+    }
+
     /** Creates the handshake message that a client sends. {@code clusterId} may be empty. */
     public static Hello ofClient(String clusterId, String name) {
         return new Hello(Role.CLIENT, clusterId, 0, name, 0, OLDEST_VERSION, VERSION, 0, "");
@@ -125,17 +142,23 @@ public record Hello(
      * injected on that node's links also affect the client.
      */
     public Hello placedAt(int colocatedNodeId) {
-        return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, colocatedNodeId, token);
+        return new Hello(
+                role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, colocatedNodeId, token, layout);
     }
 
     /** Returns a copy of this handshake message that a node accepts only if it supports the given protocol version. */
     public Hello withMinVersion(int version) {
-        return new Hello(role, clusterId, nodeId, name, incarnation, version, maxVersion, at, token);
+        return new Hello(role, clusterId, nodeId, name, incarnation, version, maxVersion, at, token, layout);
     }
 
     /** Returns a copy of this handshake message with the given access token. An empty string means no token. */
     public Hello withToken(String secret) {
-        return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, secret);
+        return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, secret, layout);
+    }
+
+    /** Returns a copy of this handshake message with the sending node's initial layout. This method is internal. */
+    public Hello withLayout(String newLayout) {
+        return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, token, newLayout);
     }
 
     /** Returns a description of this handshake message that omits the access token, so that it is safe to log. */

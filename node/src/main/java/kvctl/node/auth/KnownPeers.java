@@ -124,10 +124,11 @@ public final class KnownPeers {
 
     /**
      * Marks this node as not admitted to the cluster, because a peer remembers it with an earlier data directory
-     * (incarnation) that has been lost.
+     * (incarnation) that has been lost, or has another topology. Clients must not get this node's shard map then.
      */
-    public void markLocalNodeNotAdmitted() {
-        notAdmitted = true;
+    public synchronized void markLocalNodeNotAdmitted() {
+        // The node may have been admitted since the peer replied.
+        notAdmitted |= acceptsNewIncarnations;
     }
 
     boolean isLocalNodeNotAdmitted() {

@@ -1,6 +1,7 @@
 package kvctl.node.auth;
 
 import java.net.InetSocketAddress;
+import kvctl.node.topology.InitialLayout;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
@@ -49,7 +50,8 @@ public record NodeIdentity(
      */
     public Hello createHello(InetSocketAddress peer) {
         Hello hello = Hello.ofPeer(clusterId, node.id(), node.name(), incarnation)
-                .withMinVersion(topology.placement().minProtocolVersion());
+                .withMinVersion(topology.placement().minProtocolVersion())
+                .withLayout(InitialLayout.format(topology));
         boolean safe = tls != null
                 || ListeningSocket.isTrustedEndpoint(peer.getAddress().getHostAddress(), peer.getPort());
         return access.peerToken().isEmpty() || !safe ? hello : hello.withToken(access.peerToken());
@@ -95,7 +97,26 @@ public record NodeIdentity(
                     HelloReply.Code.FORBIDDEN,
                     "%s accepts messages from nodes only with %s".formatted(node.name(), missing));
         }
-        if (isPeer && !isKnownPeer(hello.nodeId(), hello.name())) {
+        return isPeer ? validatePeer(hello) : null;
+    }
+
+    /**
+     * Validates the hello of an authenticated node. The layout is compared before the incarnation, so that a node with
+     * another layout is neither remembered nor readmitted. Each node checks the connections that it receives messages
+     * on, so the comparison covers both directions.
+     */
+    private HelloReply.@Nullable Refused validatePeer(Hello hello) {
+        String difference = hello.layout().isEmpty()
+                ? null
+                : InitialLayout.findDifference(
+                        node.name(), InitialLayout.format(topology), sanitizeName(hello.name()), hello.layout());
+        if (difference != null) {
+            return createHelloRejection(
+                    HelloReply.Code.WRONG_CLUSTER,
+                    "the topologies have different initial layouts: " + difference + ". Start the new node with an"
+                            + " empty data directory and the topology of the other nodes");
+        }
+        if (!isKnownPeer(hello.nodeId(), hello.name())) {
             // This node may just not know the peer yet, so avoid WRONG_IDENTITY, which would tell the peer that it has
             // lost its disk.
             return createHelloRejection(
@@ -103,7 +124,7 @@ public record NodeIdentity(
                     "cluster '%s' has no other node %d with the name '%s'"
                             .formatted(clusterId, hello.nodeId(), sanitizeName(hello.name())));
         }
-        if (isPeer && !knownPeers.verifyOrRecordIncarnation(hello.nodeId(), hello.incarnation())) {
+        if (!knownPeers.verifyOrRecordIncarnation(hello.nodeId(), hello.incarnation())) {
             return createHelloRejection(HelloReply.Code.WRONG_IDENTITY, peerLostDiskMessage(hello.name()));
         }
         return null;
@@ -112,7 +133,8 @@ public record NodeIdentity(
     /**
      * Returns why the sender cannot take part in a cluster with this placement, or null if it can. An older release
      * cannot decode the shard map of a ring. A node whose topology has another placement would assign the shards
-     * differently; the nodes of a ring are recognized by the minimum version in their hello.
+     * differently; the nodes of a ring are recognized by the minimum version in their hello, which also works for
+     * releases that send no layout.
      */
     private @Nullable String findPlacementProblem(Hello hello) {
         Placement placement = topology.placement();

@@ -525,6 +525,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
 
         /** Handles a lost connection or a failed connection attempt by scheduling a reconnect. */
         private void onDisconnected(String reason, int delayMs, boolean isRejection) {
+            boolean isNewRejection = isRejection && !reason.equals(rejectionReason);
             rejectionReason = isRejection ? reason : "";
             channel = null;
             openChannel = null;
@@ -532,7 +533,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
             if (closed || removed) {
                 return;
             }
-            if (!disconnectLogged) {
+            if (!disconnectLogged || isNewRejection) {
                 disconnectLogged = true;
                 LOG.info("{}: not connected: {}", peer.name(), reason);
             }
@@ -632,9 +633,9 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                     }
                     return;
                 }
-                link.incarnationRejected = reply instanceof HelloReply.Refused rejection
-                        && rejection.code() == HelloReply.Code.WRONG_IDENTITY;
-                if (link.incarnationRejected && notAdmitted) {
+                HelloReply.Code code = reply instanceof HelloReply.Refused rejection ? rejection.code() : null;
+                link.incarnationRejected = code == HelloReply.Code.WRONG_IDENTITY;
+                if (notAdmitted && (link.incarnationRejected || code == HelloReply.Code.WRONG_CLUSTER)) {
                     self.knownPeers().markLocalNodeNotAdmitted();
                 }
                 closeReason = problem;

@@ -32,6 +32,7 @@ import kvctl.node.loop.InboundMessage;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.net.FrameDecoder;
 import kvctl.node.net.FrameEncoder;
+import kvctl.node.topology.InitialLayout;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Fault;
@@ -137,7 +138,7 @@ class PeerConnectionsTest {
     private Socket acceptAndAnswerHello(HelloReply reply) throws Exception {
         Socket socket = serverSocket.accept();
         Hello hello = (Hello) readFrame(new DataInputStream(socket.getInputStream()));
-        assertThat(hello).isEqualTo(Hello.ofPeer("test", 1, "n1", 77));
+        assertThat(hello).isEqualTo(Hello.ofPeer("test", 1, "n1", 77).withLayout(InitialLayout.format(topology)));
         writeFrame(socket, reply);
         return socket;
     }
