@@ -47,6 +47,7 @@ final class ReleasedJsonTest {
                     "nemesis start",
                     "nemesis stop",
                     "sleep",
+                    "topology init",
                     "wait"));
 
     @TempDir

@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.AfterEach;
@@ -166,6 +167,30 @@ final class OldReleaseDataIT {
         assertKeysMatchListing(listing, "version");
     }
 
+    @Test
+    void clusterWithZonesKeepsMovedReplicaAndAdmitsReplacedNodes() throws Exception {
+        Path home = unzipHome("/release-5ef4c032/home.zip");
+        String topology = Pattern.compile("port: 4100(\\d)")
+                .matcher(Files.readString(home.resolve("clusters/demo/topology.yaml")))
+                .replaceAll(port -> "port: " + (kvctl.basePort() + Integer.parseInt(port.group(1)) - 1));
+        startCluster(
+                "-f", Files.writeString(temp.resolve("topology.yaml"), topology).toString());
+        Path listing = home.resolve("keys.ndjson");
+        assertKeysMatchListing(listing);
+        assertConfigurationMatches(home.resolve("configuration.json"));
+
+        // A node with an empty disk must be admitted by peers whose data the older release wrote.
+        kvctl.run("node", "replace", "n3", "--yes", "--wait", "120s").assertSuccess();
+        kvctl.run("wait", "healthy").assertSuccess();
+        kvctl.run("cluster", "verify").assertSuccess();
+
+        for (String prefix : List.of("before", "after")) {
+            kvctl.run("delete", "--prefix", prefix, "--yes").assertSuccess();
+        }
+        kvctl.run("restore", home.resolve("keys.backup").toString()).assertSuccess();
+        assertKeysMatchListing(listing, "version");
+    }
+
     /** Repeats every write of release 059082ca that has a request id or an idempotency key. */
     private void assertRetriesChangeNothing(Path listing) throws Exception {
         replayIdempotentWrites("flushed", "19a2b3c4d5e-7c1e9a0b12345678");
@@ -195,7 +220,7 @@ final class OldReleaseDataIT {
         JsonNode actual =
                 JSON.readTree(kvctl.run("query", "-o", "json").assertSuccess().out());
         JsonNode released = JSON.readTree(expected.toFile());
-        for (String field : List.of("group", "shards", "vnodes", "pinned_shards")) {
+        for (String field : List.of("group", "nodes", "shards", "vnodes", "pinned_shards")) {
             assertThat(actual.findValues(field)).as(field).isEqualTo(released.findValues(field));
         }
     }

@@ -69,11 +69,11 @@ final class ReleasedJsonIT {
     }
 
     /**
-     * Records the JSON output of commands on a cluster with TLS and a ring, which add fields to {@code status} and
+     * Records the JSON output of commands on a cluster with TLS, a zone and a ring, which add fields to {@code status} and
      * {@code query}. The cluster has one node to keep restarts cheap.
      */
     private void recordSingleNodeClusterOutput(JsonOutputRecorder output) throws Exception {
-        String topology = "nodes: { n1: {} }\ngroups: { g1: [n1] }\nplacement: ring\nshards: 16\n";
+        String topology = "nodes: { n1: { zone: a } }\ngroups: { g1: [n1] }\nplacement: ring\nshards: 16\n";
         writeTopology(topology);
         output.recordJson("topology export --format compose -f DIR/topology.yaml --out DIR/compose");
         output.recordJson("cluster certs -f DIR/topology.yaml");

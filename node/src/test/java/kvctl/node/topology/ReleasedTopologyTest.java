@@ -1,9 +1,13 @@
 package kvctl.node.topology;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import java.io.IOException;
 import kvctl.ReleasedNames;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Checks that every YAML key that a released version accepted in a topology file is still read, and is written under
@@ -21,6 +25,7 @@ final class ReleasedTopologyTest {
               b:
                 host: localhost
                 port: 7301
+                zone: east
                 heap: 64m
                 snapshot: { entries: 10, bytes: 1MiB }
                 heartbeat: 50ms
@@ -41,6 +46,7 @@ final class ReleasedTopologyTest {
             storage: memory
             redis: moved
             answer_within: 1s
+            replace_after: 10m
             tls: certs
             tokens: secrets
             names: [kv.example.org]
@@ -72,6 +78,23 @@ final class ReleasedTopologyTest {
         keys.addJsonFields("store", roundTripYamlAndConvertToJson(STORE));
         keys.addJsonFields("program", roundTripYamlAndConvertToJson(PROGRAM));
         keys.assertNoneRemoved();
+    }
+
+    /** Covers the keys that are accepted but never written. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "{name: demo, nodes: 2, groups: 1, replicas: 1}",
+                "{cluster: demo, nodes: [n1, n2], groups: [g1], replicas: 1}",
+                "{cluster: demo, nodes: ['127.0.0.1:7101', '127.0.0.1:7102'], groups: [{name: g1, nodes: [n1]}]}",
+                "{cluster: demo, nodes: [{name: n1}, {id: n2, address: '127.0.0.1:7102'}], groups: [{id: g1, members: [n1]}]}",
+                "{cluster: demo, nodes: [{n1: {port: 7101}}, {n2: {}}], groups: {g1: {replicas: [n1]}}}",
+                "{cluster: demo, nodes: {n1: 7101, n2: '127.0.0.1:7102'}, groups: {g1: {nodes: [n1]}}}"
+            })
+    void releasedShortFormsKeepTheirMeaning(String yaml) throws IOException {
+        assertThat(roundTripYamlAndConvertToJson(yaml))
+                .isEqualTo(
+                        roundTripYamlAndConvertToJson("{cluster: demo, nodes: {n1: {}, n2: {}}, groups: {g1: [n1]}}"));
     }
 
     private static String roundTripYamlAndConvertToJson(String yaml) throws IOException {
