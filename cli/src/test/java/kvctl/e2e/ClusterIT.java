@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -171,6 +173,26 @@ final class ClusterIT {
         assertThat(kvctl.runScript(job).code()).as("the job was terminated").isEqualTo(143);
         kvctl.run("put", "a", "1", "--timeout", "20s").assertSuccess();
         assertThat(nodeStates()).containsOnly(State.RUNNING);
+    }
+
+    @Test
+    void automaticPortsChangeOnlyIfTheyAreTaken() throws Exception {
+        Path file = Files.writeString(temp.resolve("t.yaml"), "nodes: [a]\n");
+        String port = Integer.toString(kvctl.basePort());
+        kvctl.startCluster("-f", file.toString(), "--base-port", port);
+        String[] up = {"cluster", "up", "-d", "-f", file.toString(), "--base-port", "auto"};
+        assertThat(kvctl.run(up).assertSuccess().err())
+                .contains("already running")
+                .doesNotContain("not in effect");
+        kvctl.run("cluster", "down").assertSuccess();
+
+        String[] dryRun = prependArgs(new String[] {"--dry-run"}, up);
+        assertThat(kvctl.run(dryRun).assertSuccess().out()).contains("127.0.0.1:" + port);
+        try (ServerSocket taken = new ServerSocket(kvctl.basePort(), 1, InetAddress.getByName("127.0.0.1"))) {
+            assertThat(kvctl.run(dryRun).assertSuccess().out())
+                    .contains("127.0.0.1:")
+                    .doesNotContain("127.0.0.1:" + taken.getLocalPort());
+        }
     }
 
     /** Without a notice that the default cluster has changed, the user would write to the wrong cluster. */

@@ -34,8 +34,9 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  * HOME/clusters/NAME/topology.yaml         the effective topology
  *                    source                the user's topology file; see {@link StoredTopology}
+ *                    base-port             the --base-port that overrides that file
  *                    cluster.properties    {@link Endpoints}
- *                    launch.properties     {@link Launch}; exists only while the cluster should be up
+ *                    launch.properties     {@link Launch} and {@link Machine}; exists while the cluster should be up
  *                    lock                  held by the command that is modifying the cluster
  *                    tokens/admin.token    authorizes changes to the cluster and fault injection
  *                    run/NODE.properties   {@link NodeRun}
@@ -223,6 +224,10 @@ public record ClusterDir(Path root) {
         List<String> others = new ArrayList<>(
                 listExistingClusters(home).stream().map(ClusterDir::name).toList());
         boolean isKnown = others.remove(name);
+        Optional<ForeignLaunch> foreign = isKnown ? ForeignLaunch.find(of(home, name)) : Optional.empty();
+        if (foreign.isPresent()) {
+            return foreign.get().toException(ExitCode.UNREACHABLE);
+        }
         String start = "kvctl cluster up" + (name == null ? "" : isKnown ? " " + name : " --name " + name);
         if (isKnown && of(home, name).isLaunchedOrRunning()) {
             boolean isCurrent =
@@ -383,6 +388,10 @@ public record ClusterDir(Path root) {
         return root.resolve("source");
     }
 
+    Path basePortRecord() {
+        return root.resolve("base-port");
+    }
+
     Path nodeDir(String node) {
         return root.resolve("nodes").resolve(node);
     }
@@ -399,7 +408,9 @@ public record ClusterDir(Path root) {
     private void repairAdminTokenFile() {
         Path file = tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE);
         try {
-            if (!Files.exists(file) && !(exists() && running())) {
+            if (!Files.exists(file)
+                    && !(exists() && running())
+                    && ForeignLaunch.find(this).isEmpty()) {
                 // The user deleted the token to get a new one, and no running node uses the old one.
                 Files.deleteIfExists(MirroredFile.backupPath(file));
                 return;
@@ -558,7 +569,9 @@ public record ClusterDir(Path root) {
     }
 
     public void write(Launch launch) throws IOException {
-        PropertyFiles.storeWithDirectoryPath(launchOptionsFile(), launch.toProperties(), root);
+        Properties properties = launch.toProperties();
+        Machine.current().addTo(properties);
+        PropertyFiles.storeWithDirectoryPath(launchOptionsFile(), properties, root);
     }
 
     public void forgetLaunch() throws IOException {
@@ -592,6 +605,8 @@ public record ClusterDir(Path root) {
                 file.getParent(), "." + file.getFileName(), ".tmp", permissionAttributes("rw-------"));
         try {
             AtomicFile.replaceDurably(file, content, temp);
+        } catch (IOException e) {
+            throw KvctlHome.withFile(e, file);
         } finally {
             Files.deleteIfExists(temp);
         }

@@ -13,6 +13,13 @@ import org.jspecify.annotations.Nullable;
 public final class KvctlHome {
     private static final String ROOT_USER = "root";
 
+    /** Matches the system's error texts for a full disk and an exceeded quota. */
+    private static final String NO_SPACE_PATTERN = "(?i).*(no space left|quota exceeded).*";
+
+    /** Matches the system's error texts for other failures of a whole file system. */
+    private static final String FILE_SYSTEM_FAILURE_PATTERN =
+            "(?i).*(no locks available|read-only file system|stale (nfs )?file handle|file too large).*";
+
     private KvctlHome() {}
 
     /**
@@ -49,7 +56,8 @@ public final class KvctlHome {
     public static @Nullable String hintForError(Path home, IOException error) {
         if (!(error instanceof FileSystemException fileError) || fileError.getFile() == null) {
             // The error of a failed write does not say which file was being written.
-            return "No space left on device".equals(error.getMessage())
+            String text = String.valueOf(error.getMessage());
+            return text.matches(NO_SPACE_PATTERN) || text.matches(FILE_SYSTEM_FAILURE_PATTERN)
                     ? "clusters and history are stored in " + home + "; KVCTL_HOME=DIR stores them in another directory"
                     : null;
         }
@@ -57,10 +65,28 @@ public final class KvctlHome {
         if (!file.startsWith(home) && !home.startsWith(file)) {
             return null;
         }
+        String reason = String.valueOf(fileError.getReason());
+        if (reason.matches(NO_SPACE_PATTERN)) {
+            return "free some space in " + home
+                    + "; or KVCTL_HOME=DIR stores clusters and history in another directory";
+        } else if (reason.contains("No locks")) {
+            return "kvctl needs a file system with locks; KVCTL_HOME=DIR stores clusters and history in another"
+                    + " directory, such as one on a local disk";
+        }
         String ownershipHint = error instanceof AccessDeniedException ? chownHint(home, file) : null;
         return ownershipHint == null
                 ? "KVCTL_HOME=DIR stores clusters and history in another directory"
                 : ownershipHint;
+    }
+
+    /** Returns the error with the name of the file, which the JDK omits when a write, sync or lock fails. */
+    public static IOException withFile(IOException error, Path file) {
+        if (error.getClass() != IOException.class) {
+            return error;
+        }
+        IOException named = new FileSystemException(file.toString(), null, error.getMessage());
+        named.initCause(error);
+        return named;
     }
 
     /**

@@ -37,6 +37,45 @@ public final class StoredTopology {
         ClusterDir.writeAtomically(dir.sourceFileRecord(), text.getBytes(StandardCharsets.UTF_8));
     }
 
+    /**
+     * Records that {@code --base-port} overrides the user's topology file, if the cluster has one. The override lasts
+     * until the file itself gives the first node another port.
+     *
+     * @param effective the topology to which the option has been applied
+     */
+    public static void writeBasePort(ClusterDir dir, Topology effective) throws IOException {
+        Source source = readSource(dir);
+        try {
+            Topology.Node declared =
+                    source == null ? null : Topology.read(source.file()).node(1);
+            Topology.Node actual = declared == null ? null : effective.present(declared.name());
+            if (actual != null) {
+                String text = declared.port() + " " + actual.port();
+                ClusterDir.writeAtomically(dir.basePortRecord(), text.getBytes(StandardCharsets.US_ASCII));
+            }
+        } catch (TopologyException e) {
+            Files.deleteIfExists(dir.basePortRecord()); // The file has been edited and is invalid now.
+        }
+    }
+
+    /**
+     * Reads a user's topology file for the given cluster, with the base port that {@link #writeBasePort} recorded.
+     *
+     * @throws TopologyException if the file is invalid
+     */
+    public static Topology readUserFile(ClusterDir dir, Path file) {
+        Topology topology = Topology.read(file);
+        try {
+            String[] ports = Files.readString(dir.basePortRecord()).split(" ", 2);
+            return ports.length == 2
+                            && Integer.parseInt(ports[0]) == topology.node(1).port()
+                    ? Topology.readWithBasePort(file, Integer.parseInt(ports[1]))
+                    : topology;
+        } catch (IOException | NumberFormatException e) {
+            return topology;
+        }
+    }
+
     /** Returns the user's topology file, or null if none is recorded or it no longer exists. */
     public static @Nullable Source readSource(ClusterDir dir) {
         try {

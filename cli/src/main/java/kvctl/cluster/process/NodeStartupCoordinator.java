@@ -88,6 +88,10 @@ public final class NodeStartupCoordinator {
         this.progress = progress;
     }
 
+    public Topology topology() {
+        return topology;
+    }
+
     /** Returns the processes that {@link #start} launched, by node. */
     public Map<Topology.Node, StartedProcess> startedProcesses() {
         return processes;

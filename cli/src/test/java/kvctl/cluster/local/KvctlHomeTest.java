@@ -58,6 +58,23 @@ class KvctlHomeTest {
     }
 
     @Test
+    void fileSystemFailureHintNamesWayOut() {
+        for (String text : List.of(
+                "Disk quota exceeded",
+                "Disc quota exceeded",
+                "No locks available",
+                "Read-only file system",
+                "Stale file handle",
+                "File too large")) {
+            IOException error = new IOException(text);
+            assertThat(KvctlHome.hintForError(dir, error)).as(text).contains(dir.toString(), "KVCTL_HOME=DIR");
+            IOException named = KvctlHome.withFile(error, dir.resolve("lock"));
+            assertThat(named).hasMessageContaining(dir.toString()).hasMessageContaining(text);
+            assertThat(KvctlHome.hintForError(dir, named)).as(text).contains("KVCTL_HOME=DIR");
+        }
+    }
+
+    @Test
     void rootOwnedDirectoryProducesChownHint() throws IOException {
         assumeThat(Files.getOwner(dir).getName())
                 .as("changing file owners requires root")

@@ -361,7 +361,15 @@ public record Topology(
      * @throws TopologyException with all problems of the file, in file order
      */
     public static Topology read(Path file) {
-        return read(file, true);
+        return read(file, true, null);
+    }
+
+    /**
+     * Internal: not part of the public API. Reads a file like {@link #read}, as if its {@code base_port} had the given
+     * value.
+     */
+    public static Topology readWithBasePort(Path file, int basePort) {
+        return read(file, true, basePort);
     }
 
     /**
@@ -371,17 +379,17 @@ public record Topology(
      * @throws TopologyException with all problems of the file, in file order
      */
     public static Topology readGenerated(Path file) {
-        return read(file, false);
+        return read(file, false, null);
     }
 
-    private static Topology read(Path file, boolean isHandwritten) {
+    private static Topology read(Path file, boolean isHandwritten, @Nullable Integer basePort) {
         try {
             if (Files.size(file) > MAX_FILE_BYTES) {
                 throw TopologyException.withSingleProblem(file + " is larger than 1 MiB, so it can't be a topology.");
             }
-            Topology read = new TopologyReader(
-                            file.getFileName().toString(), TextDecoder.readFile(file, MAX_FILE_BYTES), isHandwritten)
-                    .read();
+            TopologyReader reader = new TopologyReader(
+                    file.getFileName().toString(), TextDecoder.readFile(file, MAX_FILE_BYTES), isHandwritten);
+            Topology read = basePort == null ? reader.read() : reader.readWithBasePort(basePort);
             return read.withServiceSettings(
                     read.service.withResolvedDirectories(file.toAbsolutePath().getParent()));
         } catch (TextDecoder.UnreadableTextException e) {

@@ -59,6 +59,7 @@ final class TopologyReader {
     private static final long MIN_HEAP_BYTES = 32L << 20;
     private static final long MAX_HEAP_BYTES = 1L << 40;
 
+    private @Nullable Integer basePortOverride;
     private final String fileName;
     private final TopologySource source;
 
@@ -78,6 +79,12 @@ final class TopologyReader {
         this.fileName = fileName;
         this.isHandwritten = isHandwritten;
         this.source = new TopologySource(fileName, yaml, isHandwritten);
+    }
+
+    /** Reads the topology as if its {@code base_port} had the given value. */
+    Topology readWithBasePort(int basePort) {
+        basePortOverride = basePort;
+        return read();
     }
 
     Topology read() {
@@ -240,6 +247,7 @@ final class TopologyReader {
     private List<Node> parseNodes(
             Map<String, Field> top, Settings settings, boolean faultsOnLoopback, String... allowed) {
         int basePort = source.parseScalarField(top, "base_port", Topology.DEFAULT_BASE_PORT, TopologyReader::parsePort);
+        basePort = basePortOverride == null ? basePort : basePortOverride;
         List<Node> nodes = new ArrayList<>();
         Map<String, String> ports = new LinkedHashMap<>();
         Map<String, String> lowerCase = new LinkedHashMap<>();

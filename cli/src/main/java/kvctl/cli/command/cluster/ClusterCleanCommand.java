@@ -21,6 +21,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
@@ -72,8 +73,15 @@ final class ClusterCleanCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         Path home = KvctlHome.locate(shell.console().env());
-        List<LeftoverResource> leftovers = new ArrayList<>(findOrphanProcesses(home));
+        List<ClusterDir> foreignDirs = new ArrayList<>();
+        List<ClusterDir> localDirs = new ArrayList<>();
         for (ClusterDir dir : ClusterDir.all(home)) {
+            Optional<ForeignLaunch> foreign = ForeignLaunch.find(dir);
+            foreign.ifPresent(launch -> shell.printInfo(launch.message() + " It is left unchanged."));
+            (foreign.isPresent() ? foreignDirs : localDirs).add(dir);
+        }
+        List<LeftoverResource> leftovers = new ArrayList<>(findOrphanProcesses(home, foreignDirs));
+        for (ClusterDir dir : localDirs) {
             leftovers.addAll(findStaleFiles(dir));
             leftovers.addAll(findUnfinishedCheckpoint(dir));
         }
@@ -110,9 +118,9 @@ final class ClusterCleanCommand implements Callable<Integer> {
 
     /**
      * Finds orphaned node processes: those whose data directory is under {@code home} but whose pid is not in any run
-     * file.
+     * file. The nodes of {@code foreignDirs} are excluded, because a container's processes have other pids on its host.
      */
-    private static List<LeftoverResource> findOrphanProcesses(Path home) {
+    private static List<LeftoverResource> findOrphanProcesses(Path home, List<ClusterDir> foreignDirs) {
         Set<Long> recordedPids = new HashSet<>();
         for (ClusterDir dir : ClusterDir.all(home)) {
             if (dir.exists()) {
@@ -122,6 +130,8 @@ final class ClusterCleanCommand implements Callable<Integer> {
         }
         return DiscoveredNodeProcess.findAll().stream()
                 .filter(orphan -> orphan.dataDir().startsWith(home) && !recordedPids.contains(orphan.pid()))
+                .filter(orphan ->
+                        foreignDirs.stream().noneMatch(dir -> orphan.dataDir().startsWith(dir.root())))
                 .map(orphan -> new LeftoverResource(
                         "process " + orphan.pid(), orphan.dataDir().toString(), () -> stopProcess(orphan.pid()), true))
                 .toList();

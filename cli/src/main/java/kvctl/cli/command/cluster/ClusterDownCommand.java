@@ -13,6 +13,7 @@ import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.process.CdsArchive;
 import kvctl.cluster.process.NodeJar;
@@ -57,6 +58,12 @@ public final class ClusterDownCommand implements Callable<Integer> {
             description = "Don't ask before deleting.")
     private boolean yes;
 
+    @Option(
+            names = "--force",
+            description = "Mark a cluster that was started on another machine as stopped. Use it only if that machine"
+                    + " is gone or the directory was moved.")
+    private boolean force;
+
     ClusterDownCommand(Shell shell) {
         this.shell = shell;
     }
@@ -74,6 +81,12 @@ public final class ClusterDownCommand implements Callable<Integer> {
         if (all && name != null) {
             throw UserException.usage("Give either a cluster's name or --all, not both.", null);
         }
+        if (all && force) {
+            throw UserException.usage("--force can't be combined with --all.", "kvctl cluster down NAME --force");
+        }
+        if (!all && !force) {
+            ForeignLaunch.requireAbsent(dirs.get(0)); // Fail before asking for confirmation.
+        }
         if (purge && !yes && !dirs.isEmpty()) {
             confirmPurge(dirs);
         }
@@ -88,6 +101,9 @@ public final class ClusterDownCommand implements Callable<Integer> {
             for (ClusterDir dir : dirs) {
                 shell.throwIfCancelled();
                 try {
+                    if (force && ForeignLaunch.find(dir).isPresent()) {
+                        dir.forgetLaunch();
+                    }
                     ClusterLock.withLock(shell, dir, () -> stopCluster(dir, rows));
                 } catch (UserException | IOException | UncheckedIOException e) {
                     if (!all) {

@@ -4,12 +4,14 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.process.NodeProcessManager;
@@ -58,8 +60,10 @@ final class ClusterListCommand implements Callable<Integer> {
             List<String> names =
                     endpoints.nodes().stream().map(Endpoints.Node::name).toList();
             int running = new NodeProcessManager(dir).filterAlive(names).size();
+            Optional<ForeignLaunch> foreign = ForeignLaunch.find(dir);
+            foreign.ifPresent(launch -> shell.printInfo(launch.message()));
             String mode = running == 0
-                    ? "down"
+                    ? foreign.isPresent() ? "elsewhere" : "down"
                     : dir.launch().flatMap(Launch::launcher).isPresent() ? "foreground" : "detached";
             rows.writeRow(
                     isCurrent ? "*" : "",

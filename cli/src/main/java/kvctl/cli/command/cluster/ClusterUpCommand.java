@@ -2,13 +2,16 @@ package kvctl.cli.command.cluster;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.certs.NodeCertificates;
+import kvctl.cli.command.launch.BasePort;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.ClusterStartPlan;
 import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.PortReservation;
 import kvctl.cli.command.launch.StartupProgressPrinter;
 import kvctl.cli.command.topology.TopologyDiff;
 import kvctl.cli.command.topology.UnappliedChanges;
@@ -44,8 +47,11 @@ import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /**
  * Implements {@code kvctl cluster up}, which creates or restarts a local cluster, or applies an edited topology file to
@@ -72,7 +78,7 @@ import picocli.CommandLine.Parameters;
             "  Apply changes in the file while the cluster runs:",
             "    kvctl cluster up -f topology.yaml --apply",
             "  Start a second cluster with five nodes and three groups:",
-            "    kvctl cluster up --name big --nodes 5 --groups 3 --base-port 7201 -d",
+            "    kvctl cluster up --name big --nodes 5 --groups 3 --base-port auto -d",
             "  Start your own Raft on five nodes:",
             "    kvctl cluster up --program './my-raft {data}' --nodes 5"
         })
@@ -127,8 +133,15 @@ final class ClusterUpCommand implements Callable<Integer> {
     @Option(names = "--groups", paramLabel = "G", description = "The number of groups, without a file (default 2).")
     private Integer groups;
 
-    @Option(names = "--base-port", paramLabel = "P", description = "The port of the first node, without a file.")
-    private Integer basePort;
+    @Option(
+            names = "--base-port",
+            paramLabel = "P",
+            converter = BasePort.class,
+            description = "The port of the first node, or 'auto' for free ports. It overrides base_port in a file.")
+    private @Nullable Integer basePort;
+
+    @Spec
+    private CommandSpec spec;
 
     @Mixin
     private final ExternalProgramOptions programOptions = new ExternalProgramOptions();
@@ -164,7 +177,8 @@ final class ClusterUpCommand implements Callable<Integer> {
         if (apply && file == null) {
             throw UserException.usage("--apply needs the topology: -f FILE.", null);
         }
-        TopologyDiff diff = file == null ? null : TopologyDiff.compute(home, file, requestedClusterName(home), apply);
+        TopologyDiff diff =
+                file == null ? null : TopologyDiff.compute(home, file, requestedClusterName(home), basePort, apply);
         if (diff != null) {
             return printOrApplyTopologyDiff(diff, waitMs);
         }
@@ -179,9 +193,12 @@ final class ClusterUpCommand implements Callable<Integer> {
             checkSettingsAreInEffect(plan.dir());
         }
         plan.topology().warnings().forEach(shell::printInfo);
-        if (dryRun) {
-            return printPlan(plan);
+        try (PortReservation ports = new PortReservation()) {
+            return dryRun ? printPlan(reservePorts(home, plan, ports)) : start(home, plan, ports, waitMs);
         }
+    }
+
+    private int start(Path home, ClusterStartPlan plan, PortReservation ports, long waitMs) throws IOException {
         NodeProcessManager manager = new NodeProcessManager(plan.dir());
         Optional<ClusterDir> before = CurrentCluster.resolve(shell);
         SignalDispatcher.Registration killOnAbort =
@@ -196,13 +213,55 @@ final class ClusterUpCommand implements Callable<Integer> {
                     plan.dir(),
                     waitMs,
                     stop::isStopRequested,
-                    () -> startNodes(createPlan(home, plan.dir().name()), waitMs, stop, progress));
+                    () -> startNodes(
+                            reservePorts(home, createPlan(home, plan.dir().name()), ports), waitMs, stop, progress));
+            ports.close();
             if (boot == null) {
                 return stop.exitCode();
             }
             ClusterDir.chooseNone(home);
-            return reportStartupAndSupervise(plan, boot, before, progress.elapsedMs(), stop);
+            ClusterStartPlan started = new ClusterStartPlan(plan.dir(), boot.topology(), plan.existing());
+            return reportStartupAndSupervise(started, boot, before, progress.elapsedMs(), stop);
         }
+    }
+
+    /** Returns the plan with the ports for {@code --base-port auto}. An existing cluster keeps its ports if it can. */
+    private ClusterStartPlan reservePorts(Path home, ClusterStartPlan plan, PortReservation ports) throws IOException {
+        List<Topology.Node> movable =
+                plan.topology().present().stream().filter(node -> !node.added()).toList();
+        if (!BasePort.AUTO.equals(basePort)
+                || (plan.existing() && (plan.dir().running() || ports.tryReserve(movable)))) {
+            return plan;
+        }
+        return createPlan(home, plan.dir().name(), ports.reserveRange(home, movable));
+    }
+
+    /** Returns the hint for a port that is in use, which repeats this command with {@code --base-port auto}. */
+    private String hintForTakenPort(ClusterStartPlan plan) {
+        if (file != null && BasePort.setsNodePorts(file)) {
+            return "change the ports in " + file + ", or remove them and add --base-port auto";
+        }
+        List<String> words = new ArrayList<>(List.of("kvctl", "cluster", "up"));
+        if (file != null) {
+            words.addAll(List.of("-f", file.toString()));
+        }
+        if (existingName != null
+                || name != null
+                || (file == null && !plan.dir().name().equals("demo"))) {
+            words.addAll(List.of("--name", plan.dir().name()));
+        }
+        for (OptionSpec option : spec.options()) {
+            if (option.inherited() || List.of("--file", "--name", "--base-port").contains(option.longestName())) {
+                continue;
+            }
+            for (String value : option.originalStringValues()) {
+                words.add(option.longestName());
+                if (option.arity().max() > 0) {
+                    words.add(value);
+                }
+            }
+        }
+        return "to use free ports: " + CliText.quoteForShell(words) + " --base-port auto";
     }
 
     /**
@@ -259,6 +318,7 @@ final class ClusterUpCommand implements Callable<Integer> {
             return diff.printCommands(shell);
         }
         StoredTopology.writeSource(diff.dir(), file);
+        recordBasePort(diff.dir(), diff.desired());
         if (!apply) {
             throw diff.applyOptionRequiredError();
         }
@@ -291,9 +351,11 @@ final class ClusterUpCommand implements Callable<Integer> {
 
     /** Fails, or warns in a dry run, if the running cluster has other settings than the topology file. */
     private void checkSettingsAreInEffect(ClusterDir dir) throws IOException {
-        UnappliedChanges changes = UnappliedChanges.compare(new TopologyDiff(dir, file, Topology.read(file)), false);
+        Topology desired = BasePort.readFile(dir, file, basePort);
+        UnappliedChanges changes = UnappliedChanges.compare(new TopologyDiff(dir, file, desired), false);
         if (!dryRun) {
             StoredTopology.writeSource(dir, file);
+            recordBasePort(dir, desired);
         }
         if (changes != null && dryRun) {
             changes.print(shell);
@@ -302,12 +364,22 @@ final class ClusterUpCommand implements Callable<Integer> {
         }
     }
 
+    private void recordBasePort(ClusterDir dir, Topology topology) throws IOException {
+        if (basePort != null) {
+            StoredTopology.writeBasePort(dir, topology);
+        }
+    }
+
     private ClusterStartPlan createPlan(Path home, String clusterName) {
+        return createPlan(home, clusterName, basePort);
+    }
+
+    private ClusterStartPlan createPlan(Path home, String clusterName, @Nullable Integer firstPort) {
         Program requested = programOptions.toProgram(wait == null ? 0 : Durations.parseMs(wait));
         return ClusterStartPlan.fromRequest(
                 home,
                 new ClusterStartPlan.ClusterUpOptions(
-                        file, clusterName, nodes, groups, basePort, requested, programOptions.firstNodeNumber()));
+                        file, clusterName, nodes, groups, firstPort, requested, programOptions.firstNodeNumber()));
     }
 
     /**
@@ -359,7 +431,7 @@ final class ClusterUpCommand implements Callable<Integer> {
         // has no live programs and may be configured with a different command.
         manager.stopProgramHost();
         NodeCertificates.update(shell, requestedPlan.dir(), requestedPlan.topology(), file);
-        requestedPlan.checkPortsAndDataDirsAvailable(launch, file);
+        requestedPlan.checkPortsAndDataDirsAvailable(launch, file, hintForTakenPort(requestedPlan));
         Program program = requestedPlan.topology().program();
         if (program != null) {
             shell.printInfo("Starting '" + program.command() + "' in " + program.folder()
@@ -375,13 +447,14 @@ final class ClusterUpCommand implements Callable<Integer> {
         if (file != null) {
             StoredTopology.writeSource(plan.dir(), file);
         }
+        recordBasePort(plan.dir(), plan.topology());
         NodeStartupCoordinator boot =
                 new NodeStartupCoordinator(plan.dir(), plan.topology(), createNodeLauncher(plan, launch), progress);
         boolean ready = false;
         killNodesOnAbort = true;
         try {
             boot.start(plan.topology().present());
-            ready = waitMs == 0 || boot.awaitReady(waitMs, stop::isStopRequested);
+            ready = awaitStartup(boot, waitMs, stop);
             return ready ? boot : null;
         } catch (UserException e) {
             if (program != null) {
@@ -402,6 +475,15 @@ final class ClusterUpCommand implements Callable<Integer> {
             }
             killNodesOnAbort = !detach; // From here on, a forced exit of this command must not kill detached nodes.
         }
+    }
+
+    private boolean awaitStartup(NodeStartupCoordinator boot, long waitMs, StopRequest stop) throws IOException {
+        if (waitMs > 0) {
+            return boot.awaitReady(waitMs, stop::isStopRequested);
+        }
+        // Chosen ports must stay reserved until the nodes listen.
+        return !BasePort.AUTO.equals(basePort)
+                || boot.awaitAllNodesResponding(LocalNodeStarter.startTimeoutMs(shell, null), stop::isStopRequested);
     }
 
     /**
@@ -434,7 +516,7 @@ final class ClusterUpCommand implements Callable<Integer> {
                 "Cluster '" + plan.dir().name() + "' is already running (" + alive.size() + " of "
                         + plan.nodeNames().size() + " nodes).",
                 hint + "; kvctl cluster down " + plan.dir().name()
-                        + " stops it; --name NAME with --base-port PORT starts a second cluster");
+                        + " stops it; --name NAME with --base-port auto starts a second cluster");
     }
 
     private void killNodes(NodeProcessManager manager, ClusterStartPlan plan) {

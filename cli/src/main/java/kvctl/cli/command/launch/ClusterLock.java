@@ -13,13 +13,16 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.CheckpointRestore;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.ForeignLaunch;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
  * An exclusive file lock that prevents two commands from changing the same cluster concurrently. The operating system
- * releases the lock when the holding process exits, even if it crashes.
+ * releases the lock when the holding process exits, even if it crashes. Every command that changes a cluster takes
+ * this lock, so it also refuses to change a cluster that runs on another machine ({@link ForeignLaunch}).
  */
 public final class ClusterLock implements AutoCloseable {
     private static final long POLL_INTERVAL_MS = 20;
@@ -79,6 +82,7 @@ public final class ClusterLock implements AutoCloseable {
                     "try again when it has finished");
         }
         try {
+            ForeignLaunch.requireAbsent(dir);
             finishInterruptedRestore(shell, dir);
             return action.run();
         } finally {
@@ -126,6 +130,8 @@ public final class ClusterLock implements AutoCloseable {
             channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
             isLocked = channel.tryLock() != null;
             return isLocked ? channel : null;
+        } catch (IOException e) {
+            throw KvctlHome.withFile(e, file);
         } finally {
             if (!isLocked) {
                 if (channel != null) {

@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 import kvctl.cli.command.certs.NodeSecurityCheck;
 import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.local.StoredTopology;
@@ -53,6 +54,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      * The options that the user passed to {@code cluster up}. A component is null if its option was not given.
      *
      * @param name the cluster name, which overrides the one in the topology file
+     * @param basePort a port or {@link BasePort#AUTO}
      * @param program the external program that the nodes run; only used without a topology file
      * @param firstNodeNumber the number in the name of the program's first node
      */
@@ -65,7 +67,11 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
             @Nullable Program program,
             @Nullable Integer firstNodeNumber) {
         boolean hasNoTopologyOptions() {
-            return file == null && nodes == null && groups == null && basePort == null && program == null;
+            return basePort == null && keepsLayout();
+        }
+
+        boolean keepsLayout() {
+            return file == null && nodes == null && groups == null && program == null;
         }
     }
 
@@ -75,10 +81,8 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      * @throws UserException if the request contradicts itself, the topology file or the cluster's existing data
      */
     public static ClusterStartPlan fromRequest(Path home, ClusterUpOptions request) {
-        if (request.file() != null
-                && (request.nodes() != null || request.groups() != null || request.basePort() != null)) {
-            throw UserException.usage(
-                    "--nodes, --groups and --base-port can't be combined with a topology file.", null);
+        if (request.file() != null && (request.nodes() != null || request.groups() != null)) {
+            throw UserException.usage("--nodes and --groups can't be combined with a topology file.", null);
         }
         if (request.program() != null && (request.file() != null || request.groups() != null)) {
             throw UserException.usage(
@@ -94,13 +98,18 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
                             ? requested.cluster()
                             : request.hasNoTopologyOptions() ? currentClusterName(home) : defaultName;
             ClusterDir dir = ClusterDir.of(home, name);
+            ForeignLaunch.requireAbsent(dir);
             boolean existing = dir.exists();
             Topology stored = existing ? StoredTopology.read(dir) : null;
-            if (existing && request.hasNoTopologyOptions()) {
-                return new ClusterStartPlan(dir, stored, true);
+            if (existing && request.keepsLayout()) {
+                return new ClusterStartPlan(
+                        dir,
+                        BasePort.isNumber(request.basePort()) ? BasePort.apply(stored, request.basePort()) : stored,
+                        true);
             }
-            Topology topology =
-                    requested != null ? requested.withCluster(name) : topologyFromOptions(name, request, stored);
+            Topology topology = requested != null
+                    ? BasePort.readFile(dir, request.file(), request.basePort()).withCluster(name)
+                    : topologyFromOptions(name, request, stored);
             if (existing && topology.program() != null && stored.program() != null && !hasData(dir, stored)) {
                 // The cluster has no data, so its set of nodes can change without losing anything.
                 return new ClusterStartPlan(dir, topology, true);
@@ -142,7 +151,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
     }
 
     private static Topology topologyFromOptions(String name, ClusterUpOptions request, @Nullable Topology stored) {
-        int basePort = request.basePort() != null
+        int basePort = BasePort.isNumber(request.basePort())
                 ? request.basePort()
                 : stored != null
                         ? stored.nodes().get(0).port()
@@ -259,23 +268,24 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      * Checks that the port and the data directory of every node are available.
      *
      * @param file the topology file that the command was given, which hints name, or null
+     * @param portHint the hint for a port that is in use
      * @throws UserException if a node could not listen on its address, its certificate or tokens are unusable, or
      *     another process is using its data directory
      */
-    public void checkPortsAndDataDirsAvailable(Launch launch, @Nullable Path file) {
+    public void checkPortsAndDataDirsAvailable(Launch launch, @Nullable Path file, String portHint) {
         for (Topology.Node node : topology.present()) {
             NodeSecurityCheck.run(dir, topology, List.of(node), launch, file);
-            checkDataDirAndPort(dir, node);
+            checkDataDirAndPort(dir, node, portHint);
         }
     }
 
     public static void checkPortsAndDataDirsAvailable(
             ClusterDir dir, Topology topology, Topology.Node node, Launch launch) {
         NodeSecurityCheck.run(dir, topology, List.of(node), launch, null);
-        checkDataDirAndPort(dir, node);
+        checkDataDirAndPort(dir, node, hintToMovePorts(dir));
     }
 
-    private static void checkDataDirAndPort(ClusterDir dir, Topology.Node node) {
+    private static void checkDataDirAndPort(ClusterDir dir, Topology.Node node, String portHint) {
         Path data = dir.dataDir(node.name());
         Optional<DiscoveredNodeProcess> owner = DiscoveredNodeProcess.findByDataDir(data);
         if (owner.isPresent()) {
@@ -285,7 +295,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
                     "kvctl cluster clean");
         }
         if (!isExternalProgramHostRunning(dir)) {
-            checkPortAvailable(dir, node);
+            checkPortAvailable(dir, node, portHint);
         }
     }
 
@@ -302,7 +312,16 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
         }
     }
 
+    private static String hintToMovePorts(ClusterDir dir) {
+        return "to move the cluster to free ports: kvctl cluster down " + dir.name() + ", then kvctl cluster up "
+                + dir.name() + " --base-port auto";
+    }
+
     public static void checkPortAvailable(ClusterDir dir, Topology.Node node) {
+        checkPortAvailable(dir, node, hintToMovePorts(dir));
+    }
+
+    private static void checkPortAvailable(ClusterDir dir, Topology.Node node, String portHint) {
         String holder; // Describes the process that holds the port; null if the port is free.
         try {
             holder = Poll.until(
@@ -327,8 +346,8 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
                     "Port " + node.port() + " for " + node.name() + " is in use" + holder + ".",
                     isBeingAdded
                             ? "choose another port: kvctl node add " + node.name() + " --port PORT"
-                            : "kvctl cluster status --all shows running clusters; or choose other ports with --base-port, or "
-                                    + "base_port in the file");
+                            : (node.added() ? "an added node keeps its port, so free that port" : portHint)
+                                    + "\nkvctl cluster status --all shows your running clusters");
         }
     }
 

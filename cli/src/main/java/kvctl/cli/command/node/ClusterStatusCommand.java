@@ -3,6 +3,7 @@ package kvctl.cli.command.node;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.monitor.NodeState;
@@ -12,6 +13,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.process.NodeProcessManager;
@@ -34,8 +36,8 @@ import picocli.CommandLine.Parameters;
         header = "Show the node processes of a cluster.",
         description = {
             "%nSTATE is running, not responding (in piped output: silent), paused, stopped, killed, died",
-            "(it exited unexpectedly) or new (never started). LEADS and HOLDS list groups. APART lists"
-                    + " groups whose current",
+            "(it exited unexpectedly), new (never started) or elsewhere (on another machine).",
+            "LEADS and HOLDS list groups. APART lists" + " groups whose current",
             "leader the node does not follow, with the node's own role and term; an example is a"
                     + " partitioned former leader.",
             "To see the cluster itself, with its groups and their leaders, use 'status'."
@@ -100,24 +102,28 @@ final class ClusterStatusCommand implements Callable<Integer> {
                 .filter(node -> manager.state(node.name()) == State.RUNNING)
                 .toList();
         Survey survey = Survey.of(dir, running, STATUS_TIMEOUT_MS);
+        Optional<ForeignLaunch> foreign = ForeignLaunch.find(dir);
+        foreign.ifPresent(launch -> shell.printInfo(launch.message()));
         for (Endpoints.Node node : endpoints.nodes()) {
             State state = manager.state(node.name());
             NodeStatus status = survey.answers().get(node.name());
             boolean unresponsive = state == State.RUNNING && status == null;
+            boolean isElsewhere = foreign.isPresent() && state == State.DIED;
             Long pid = state.alive() ? (Long) manager.pid(node.name()) : null;
             List<String> hostedGroups = status == null
                     ? List.of()
                     : status.replicas().stream().map(NodeStatus.Replica::group).toList();
             // A running process is not green, because its node may still be cut off or full.
-            Color color =
-                    status != null ? Color.PLAIN : state == State.STOPPED || state == State.NEW ? Color.DIM : Color.RED;
+            Color color = status != null || isElsewhere
+                    ? Color.PLAIN
+                    : state == State.STOPPED || state == State.NEW ? Color.DIM : Color.RED;
             rows.writeRow(
                     Arrays.asList(null, null, color),
                     dir.name(),
                     node.name(),
                     unresponsive
                             ? shell.isTableOutput() ? NodeCondition.NOT_RESPONDING.word() : NodeState.SILENT.text()
-                            : state.text(),
+                            : isElsewhere ? "elsewhere" : state.text(),
                     pid,
                     node.address(),
                     survey.leads(node.name()),

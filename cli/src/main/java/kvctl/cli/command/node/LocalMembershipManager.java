@@ -11,6 +11,7 @@ import kvctl.cli.core.shell.ClusterSelection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.view.ClusterView;
@@ -40,6 +41,7 @@ final class LocalMembershipManager {
     LocalMembershipManager(Shell shell) {
         this.shell = shell;
         this.dir = ClusterSelection.localCluster(shell);
+        ForeignLaunch.requireAbsent(dir); // Some commands change the membership before they take the lock.
         this.restoredMs = dir.restoredMs();
         this.topology = StoredTopology.read(dir);
     }

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import kvctl.cli.command.launch.BasePort;
 import kvctl.cli.command.launch.ClusterStartPlan;
 import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.output.Column;
@@ -49,13 +50,16 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
      * Compares a running cluster with a topology file. Returns null if the cluster is not running, cannot be changed to
      * match the file, or needs no comparison because the file's members are unchanged.
      *
+     * @param basePort the value of {@code --base-port}, or null
      * @param force whether to compare with the live cluster even if the file's members have not changed since it was
      *     last used
      */
-    public static @Nullable TopologyDiff compute(Path home, Path file, @Nullable String name, boolean force) {
+    public static @Nullable TopologyDiff compute(
+            Path home, Path file, @Nullable String name, @Nullable Integer basePort, boolean force) {
         try {
-            Topology desired = Topology.read(file);
-            ClusterDir dir = ClusterDir.of(home, name == null ? desired.cluster() : name);
+            ClusterDir dir =
+                    ClusterDir.of(home, name == null ? Topology.read(file).cluster() : name);
+            Topology desired = BasePort.readFile(dir, file, basePort);
             if (desired.program() != null && force) {
                 throw UserException.usage(
                         "--apply can't change a cluster that runs your own program.", "kvctl cluster down, then up");

@@ -35,7 +35,7 @@ public record UnappliedChanges(String message, String hint) {
         }
         Topology desired;
         try {
-            desired = Topology.read(source.file());
+            desired = StoredTopology.readUserFile(dir, source.file());
         } catch (TopologyException e) {
             return new UnappliedChanges(
                     source.file() + " has errors, so its settings may not be in effect.",

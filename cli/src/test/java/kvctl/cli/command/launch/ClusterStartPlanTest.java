@@ -78,7 +78,7 @@ class ClusterStartPlanTest {
         Path file = Files.writeString(home.resolve("new.yaml"), "nodes: 1\n" + setting + ": certs\n");
         ClusterStartPlan plan = ClusterStartPlan.fromRequest(
                 home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null));
-        assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, file))
+        assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, file, ""))
                 .isInstanceOfSatisfying(
                         UserException.class, error -> assertThat(error.hint()).contains("cluster certs -f " + file));
     }
@@ -226,7 +226,7 @@ class ClusterStartPlanTest {
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             ClusterStartPlan plan = ClusterStartPlan.fromRequest(
                     home, new ClusterStartPlan.ClusterUpOptions(null, null, 1, 1, socket.getLocalPort(), null, null));
-            assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, null))
+            assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, null, ""))
                     .hasMessage(
                             "Port %d for n1 is in use by pid %d (java).",
                             socket.getLocalPort(), ProcessHandle.current().pid())
@@ -255,7 +255,7 @@ class ClusterStartPlanTest {
                     "cluster: x\nnodes: {a: {port: 7201, host: " + host + "}}\ngroups: {g: [a]}\n");
             ClusterStartPlan plan = ClusterStartPlan.fromRequest(
                     home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null));
-            assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, null))
+            assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, null, ""))
                     .hasMessageContaining(host + ":7201")
                     .satisfies(ClusterStartPlanTest::assertConfigError);
         }
