@@ -318,7 +318,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
     }
 
     public static void checkPortAvailable(ClusterDir dir, Topology.Node node) {
-        checkPortAvailable(dir, node, hintToMovePorts(dir));
+        checkPortAvailable(dir, node, "choose another port in the topology file or with --base-port");
     }
 
     private static void checkPortAvailable(ClusterDir dir, Topology.Node node, String portHint) {
