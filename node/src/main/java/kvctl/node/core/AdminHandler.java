@@ -2,6 +2,7 @@ package kvctl.node.core;
 
 import java.util.List;
 import kvctl.node.controller.Controller;
+import kvctl.node.topology.NameConflicts;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Hello;
@@ -131,11 +132,13 @@ final class AdminHandler {
         boolean isLeader = leaders.isLeader(ShardMap.CONTROLLER);
         Refused rejection = isLeader ? groups.checkDiskSpace(ShardMap.CONTROLLER, true) : null;
         Controller controller = replicaManager.controllerStateMachine();
-        if (isLeader
-                && rejection == null
-                && change.change() instanceof Change.AddNode add
-                && !controller.hasApplied(change)) {
-            rejection = checkNodeFitsTopology(add, controller);
+        if (isLeader && rejection == null && !controller.hasApplied(change)) {
+            String nameConflict = NameConflicts.findInChange(controller.shardMap(), change.change());
+            if (nameConflict != null) {
+                rejection = badRequest(nameConflict);
+            } else if (change.change() instanceof Change.AddNode add) {
+                rejection = checkNodeFitsTopology(add, controller);
+            }
         }
         Request.Reconfigure resolved =
                 isLeader ? controller.resolveSpread(change, groups.latestMap().nodes()) : change;

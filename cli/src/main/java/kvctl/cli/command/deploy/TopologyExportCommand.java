@@ -15,6 +15,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.node.auth.AccessPolicy;
+import kvctl.node.topology.NameConflicts;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.protocol.SymbolicLinks;
@@ -183,6 +184,12 @@ public final class TopologyExportCommand implements Callable<Integer> {
             Topology topology = isExisting ? Topology.read(file) : ExportSource.read(shell, file, name != null);
             if (topology.program() != null) {
                 throw externalProgramError();
+            }
+            // This is no error, because the topology may be that of a cluster that already has such names.
+            String ambiguous = isExisting ? null : NameConflicts.findInTopology(null, topology);
+            if (ambiguous != null) {
+                shell.printInfo(
+                        "'" + ambiguous + "' is the name of both a node and a group; for a new cluster, rename one.");
             }
             return name == null ? topology : topology.withCluster(name);
         } catch (TopologyException e) {

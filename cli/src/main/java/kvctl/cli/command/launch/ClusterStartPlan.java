@@ -110,6 +110,9 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
             Topology topology = requested != null
                     ? BasePort.readFile(dir, request.file(), request.basePort()).withCluster(name)
                     : topologyFromOptions(name, request, stored);
+            if (!existing) {
+                TopologyFiles.requireDistinctNames(null, topology);
+            }
             if (existing && topology.program() != null && stored.program() != null && !hasData(dir, stored)) {
                 // The cluster has no data, so its set of nodes can change without losing anything.
                 return new ClusterStartPlan(dir, topology, true);

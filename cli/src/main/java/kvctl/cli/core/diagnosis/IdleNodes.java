@@ -3,6 +3,7 @@ package kvctl.cli.core.diagnosis;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.node.topology.FailureDomains;
+import kvctl.node.topology.NameConflicts;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 
@@ -29,7 +30,7 @@ public record IdleNodes(List<String> names, String description, List<String> com
         List<String> newGroups = new ArrayList<>();
         boolean needsGroup = groupCount < minGroups || !canRebalance;
         for (int number = groupCount + 1; needsGroup && groupCount + newGroups.size() < maxGroups; number++) {
-            if (map.group("g" + number) == null) {
+            if (NameConflicts.isUnused(map, "g" + number)) {
                 newGroups.add("g" + number);
                 placer.placeGroup(id -> 0);
                 needsGroup = groupCount + newGroups.size() < minGroups

@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import kvctl.node.topology.NameConflicts;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.text.Bytes;
@@ -95,7 +96,7 @@ final class ShardingVariables {
 
     private String unusedGroupName() {
         int number = 1;
-        while (map.group("g" + number) != null) {
+        while (!NameConflicts.isUnused(map, "g" + number)) {
             number++;
         }
         return "g" + number;

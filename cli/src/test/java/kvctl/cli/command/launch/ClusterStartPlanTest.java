@@ -10,6 +10,7 @@ import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
@@ -38,6 +39,20 @@ class ClusterStartPlanTest {
         assertThat(plan.existing()).isFalse();
         assertThat(plan.topology().nodes()).extracting(Topology.Node::port).containsExactly(7101, 7102, 7103);
         assertThat(home).isEmptyDirectory();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"nodes: [g1, b]", "nodes: [controller]", "nodes: 3\ngroups: [n2]"})
+    void onlyExistingClusterMayHaveNodeWithNameOfGroup(String yaml) throws IOException {
+        Path file = Files.writeString(home.resolve("demo.yaml"), yaml);
+        ClusterStartPlan.ClusterUpOptions request =
+                new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null);
+        assertThatThrownBy(() -> ClusterStartPlan.fromRequest(home, request))
+                .hasMessageContaining("both a node and a group");
+
+        new ClusterStartPlan(ClusterDir.of(home, "demo"), Topology.read(file), false).persist(Launch.PLAIN);
+        assertThat(ClusterStartPlan.fromRequest(home, request).existing()).isTrue();
+        assertThat(ClusterStartPlan.fromRequest(home, EMPTY_REQUEST).existing()).isTrue();
     }
 
     @Test
