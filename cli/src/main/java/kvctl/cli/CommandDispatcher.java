@@ -87,10 +87,14 @@ public final class CommandDispatcher implements CommandRunner {
 
     private int expandTildesAndExecute(CommandLine tree, String... args) {
         InterruptPolicy outerPolicy = shell.interruptPolicy();
+        boolean outerMayHaveTakenEffect = shell.errorReporter().mayHaveTakenEffect();
+        // The steps of "cluster up --apply" report errors on its behalf. Other nested commands have their own outcome.
+        shell.errorReporter().setMayHaveTakenEffect(outerMayHaveTakenEffect && shell.isApplyingTopology());
         try {
             return tree.execute(TildeExpansion.expandArguments(shell, tree.getCommandSpec(), args));
         } finally {
             shell.setInterruptPolicy(outerPolicy);
+            shell.errorReporter().setMayHaveTakenEffect(outerMayHaveTakenEffect);
         }
     }
 

@@ -43,6 +43,9 @@ final class LockAcquisition {
     /** Whether a write may have been applied without resulting in a {@link Grant}. */
     private boolean mayOwnKey;
 
+    /** Whether a write got no response, so that it may be applied even after the acquisition has failed. */
+    private boolean hasUnknownWrite;
+
     /** Whether the cluster has responded once. Until then, a failed request is not retried. */
     private boolean hasReachedCluster;
 
@@ -114,7 +117,8 @@ final class LockAcquisition {
                 .whenComplete((written, thrown) -> {
                     isWriteInFlight = false;
                     KvException error = thrown == null ? null : KvClient.failure(thrown);
-                    mayOwnKey |= error == null ? written.done() : error.outcome() == KvException.Outcome.UNKNOWN;
+                    hasUnknownWrite |= error != null && error.outcome() == KvException.Outcome.UNKNOWN;
+                    mayOwnKey |= hasUnknownWrite || error == null && written.done();
                     if (failure != null) {
                         deleteOwnKeyAndFail();
                     } else if (error != null) {
@@ -242,6 +246,17 @@ final class LockAcquisition {
                 .thenCompose(read -> read.done() && isOwnValue(read.value())
                         ? untilExpiry.deleteAsync(key, read.version())
                         : CompletableFuture.completedFuture(read))
-                .whenComplete((ignored, thrown) -> result.completeExceptionally(failure));
+                .whenComplete((ignored, thrown) -> result.completeExceptionally(
+                        hasUnknownWrite || thrown != null ? withUnknownOutcome(failure) : failure));
+    }
+
+    /** Extends the error of the last request to the whole acquisition, which may leave its key behind. */
+    private static KvException withUnknownOutcome(KvException error) {
+        return new KvException(
+                ClientErrors.isTransient(error) ? KvException.Code.UNKNOWN : error.code(),
+                KvException.Outcome.UNKNOWN,
+                error.getMessage(),
+                error.hint().orElse("if an earlier request was applied, the lock expires after its TTL"),
+                null);
     }
 }

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import kvctl.client.KvClient;
+import kvctl.client.KvException;
 import kvctl.client.KvLock;
 import kvctl.client.Result;
 import kvctl.node.topology.Topology;
@@ -61,6 +62,19 @@ class LockOnUnreliableLinkTest {
         contender.transport().partitionFromNodes(Set.of());
         assertThat(await(lock.released())).isFalse();
         assertThat(readLockKey().done()).isFalse();
+    }
+
+    @Test
+    void failedAcquisitionHasUnknownOutcomeIfAnEarlierWriteMayHoldTheKey() {
+        SimKvCluster.Client contender = cluster.withClientTimeout(1_000).newClient();
+        KvLock lock = contender.kv().requestLock(LOCK_KEY, Duration.ofMinutes(10), Duration.ofSeconds(5));
+        CompletableFuture<KvException> failure = lock.acquired().handle((held, thrown) -> KvClient.failure(thrown));
+        SimServer leader = cluster.server(cluster.leaderId(1));
+        cluster.await("the key", () -> leader.core().stateMachine(1).keyCount(0) == 1, TIMEOUT_MS);
+        contender.transport().partitionFromNodes(ALL_NODES);
+
+        assertThat(await(failure).outcome()).isEqualTo(KvException.Outcome.UNKNOWN);
+        assertThat(readLockKey().done()).isTrue();
     }
 
     private Result readLockKey() {

@@ -22,6 +22,7 @@ import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
 import kvctl.client.RequestId;
@@ -230,17 +231,28 @@ public final class RestoreBackupCommand implements Callable<Integer> {
      * restore), including shards that receive no keys. This terminates all watches.
      */
     private void raiseShardVersions() {
+        List<CompletableFuture<Result>> responses = IntStream.range(0, shards)
+                .mapToObj(shard -> requestRestore(shard, new Batch(), null))
+                .toList();
+        shell.errorReporter().setMayHaveTakenEffect(true);
         try {
-            connection.sendAndAwait(client -> CompletableFuture.allOf(IntStream.range(0, shards)
-                    .mapToObj(shard -> client.admin().restoreAsync(shard, versionFloor, List.of(), null))
-                    .toArray(CompletableFuture<?>[]::new)));
+            connection.await(CompletableFuture.allOf(responses.toArray(CompletableFuture<?>[]::new)));
         } catch (KvException e) {
+            shell.errorReporter()
+                    .setMayHaveTakenEffect(!responses.stream().allMatch(RestoreBackupCommand::wasNotApplied));
             throw new UserException(
                     ExitCode.of(e.code().exitCode()),
                     "No key was restored, but watches on some shards may have been stopped. " + e.getMessage(),
                     "run the restore again once all groups accept writes",
                     e);
         }
+    }
+
+    /** Returns whether a completed request has failed without effect. */
+    private static boolean wasNotApplied(CompletableFuture<Result> response) {
+        return response.handle((result, thrown) ->
+                        thrown != null && KvClient.failure(thrown).outcome() == KvException.Outcome.NOT_APPLIED)
+                .join();
     }
 
     /**
@@ -318,11 +330,10 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         } catch (KvException e) {
             countRemainingBatches();
             throw new UserException(
-                            ExitCode.of(e.code().exitCode()),
-                            sentKeys + " of " + summary.keys() + " keys were restored. " + e.getMessage(),
-                            "kvctl restore FILE --missing restores the rest",
-                            e)
-                    .partlyDone(sentKeys > 0);
+                    ExitCode.of(e.code().exitCode()),
+                    "At least " + sentKeys + " of " + summary.keys() + " keys were restored. " + e.getMessage(),
+                    "kvctl restore FILE --missing restores the rest",
+                    e);
         }
     }
 

@@ -1,5 +1,6 @@
 package kvctl.cli.command.data;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.ToIntFunction;
@@ -13,6 +14,7 @@ import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.RequestPipeline;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
+import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.client.Scan;
 import kvctl.protocol.Ack;
@@ -22,6 +24,7 @@ import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import kvctl.text.Words;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Deletes a list of keys or all keys with a prefix. The requests are pipelined, and the numbers of deleted and missing
@@ -35,7 +38,12 @@ final class MultiKeyDelete {
     private final RequestPipeline<byte[]> pipeline;
     private long deleted;
     private long missing;
-    private int exitCode;
+    private boolean mayHaveDeleted;
+
+    /** The keys that violate {@code --must-exist}. Their errors wait until the outcome of the command is known. */
+    private final List<MissingKey> missingKeys = new ArrayList<>();
+
+    private record MissingKey(byte[] key, Result result) {}
 
     private MultiKeyDelete(Shell shell, Ack ack, boolean mustExist) {
         this.shell = shell;
@@ -71,7 +79,7 @@ final class MultiKeyDelete {
     int deleteKeys(List<String> args) {
         List<byte[]> keys = args.stream().map(KeyTextCodec::parse).toList();
         keys.forEach(this::sendDelete);
-        return awaitDeletesAndReport(shell.console().isStdoutTty());
+        return awaitDeletesAndReport(shell.console().isStdoutTty(), null);
     }
 
     int deletePrefix(List<String> args, boolean skipConfirmation) {
@@ -100,14 +108,16 @@ final class MultiKeyDelete {
             page = connection.await(scan.next());
         }
         try (KeyProgress progress = new KeyProgress(shell, "deleted")) {
-            while (!page.isEmpty()) {
+            while (!page.isEmpty() && pipeline.failure() == null) {
                 CompletableFuture<List<Response.Row>> nextPage = scan.next();
                 page.forEach(row -> sendDelete(row.key()));
                 progress.updateOnTerminal(deleted, count);
                 page = connection.await(nextPage);
             }
+        } catch (KvException | UserException e) {
+            return awaitDeletesAndReport(true, e);
         }
-        return awaitDeletesAndReport(true);
+        return awaitDeletesAndReport(true, null);
     }
 
     private Scan startScan(byte[] prefix) {
@@ -120,29 +130,34 @@ final class MultiKeyDelete {
     }
 
     private void recordResult(byte[] key, Result result) {
+        mayHaveDeleted |= result.done() || result.mayBeLost();
         if (result.done()) {
             deleted++;
             return;
         }
         missing++;
         if (mustExist) {
-            exitCode = shell.errorReporter().report(connection.keyNotFoundError(key, result));
+            missingKeys.add(new MissingKey(key, result));
         }
     }
 
-    private int awaitDeletesAndReport(boolean printSummary) {
+    private int awaitDeletesAndReport(boolean printSummary, @Nullable RuntimeException scanFailure) {
         pipeline.awaitAll();
-        if (pipeline.failure() != null && deleted > 0) {
-            UserException error = shell.errorReporter().toUserException(pipeline.failure());
+        shell.errorReporter().setMayHaveTakenEffect(mayHaveDeleted || pipeline.hasUnknownOutcome());
+        int exitCode = 0;
+        for (MissingKey each : missingKeys) {
+            exitCode = shell.errorReporter().report(connection.keyNotFoundError(each.key(), each.result()));
+        }
+        RuntimeException failure = pipeline.failure() != null ? pipeline.failure() : scanFailure;
+        if (failure != null && deleted > 0) {
+            UserException error = shell.errorReporter().toUserException(failure);
             throw new UserException(
-                            error.code(),
-                            error.getMessage(),
-                            formatKeyCount(deleted)
-                                    + " deleted before the failure; run the command again to delete the rest",
-                            error)
-                    .partlyDone(true);
-        } else if (pipeline.failure() != null) {
-            throw pipeline.failure();
+                    error.code(),
+                    error.getMessage(),
+                    "at least " + formatKeyCount(deleted) + " deleted; run the command again to delete the rest",
+                    error);
+        } else if (failure != null) {
+            throw failure;
         }
         OutputFormat format = shell.settings().outputFormat();
         if (format != OutputFormat.AUTO && format != OutputFormat.RAW) {

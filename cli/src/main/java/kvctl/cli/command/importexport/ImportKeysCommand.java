@@ -23,6 +23,7 @@ import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.RequestPipeline;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
+import kvctl.client.KvException;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Op;
 import kvctl.text.FileErrorMessages;
@@ -168,12 +169,14 @@ public final class ImportKeysCommand implements Callable<Integer> {
                         entry.line(), entry.key(), entry.value().length, () -> connection.sendWrite(write));
             });
             pipeline.awaitAll();
-        } catch (UserException e) {
+        } catch (KvException | UserException e) {
             pipeline.awaitAll();
-            throw totalKeys != KeyProgress.UNKNOWN_TOTAL
-                    ? e
-                    : new UserException(e.code(), e.getMessage(), appendPartialImportHint(e.hint()), e)
-                            .partlyDone(written > 0);
+            if (pipeline.failure() == null) { // Otherwise an earlier line has failed, which is reported below.
+                UserException error = shell.errorReporter().toUserException(e);
+                throw totalKeys != KeyProgress.UNKNOWN_TOTAL
+                        ? error
+                        : new UserException(error.code(), error.getMessage(), appendPartialImportHint(error.hint()), e);
+            }
         } catch (Shell.CancelledException e) {
             String hint = String.format(
                     "at least %,d %s written so far; it is safe to import the same input again",
@@ -181,6 +184,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
             throw connection.cancelledWriteError("import of " + options.file(), hint, e);
         } finally {
             shell.setInFlightWrite(null);
+            shell.errorReporter().setMayHaveTakenEffect(written > 0 || pipeline.hasUnknownOutcome());
         }
         if (pipeline.failure() != null) {
             throw addImportProgressToError(options, pipeline.failedRequestLabel(), pipeline.failure());
@@ -194,11 +198,10 @@ public final class ImportKeysCommand implements Callable<Integer> {
         }
         UserException error = shell.errorReporter().toUserException(failure);
         return new UserException(
-                        error.code(),
-                        options.file() + ":" + line + ": " + error.getMessage(),
-                        appendPartialImportHint(error.hint()),
-                        failure)
-                .partlyDone(true);
+                error.code(),
+                options.file() + ":" + line + ": " + error.getMessage(),
+                appendPartialImportHint(error.hint()),
+                failure);
     }
 
     private String appendPartialImportHint(@Nullable String hint) {

@@ -23,6 +23,7 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.process.LogTail;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.cluster.process.NodeProcessManager;
+import kvctl.node.topology.NameConflicts;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
@@ -119,6 +120,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         LocalMembershipManager cluster = new LocalMembershipManager(shell);
         addedNodes.clear(); // The REPL reuses this object, and a rollback must not remove the nodes of an earlier run.
         createdFiles.clear();
+        boolean hadTakenEffect = shell.errorReporter().mayHaveTakenEffect();
         try {
             for (String name : names) {
                 boolean isNew = cluster.withLock(() -> addLocalNode(cluster, name, waitMs));
@@ -130,7 +132,7 @@ public final class NodeAddCommand implements Callable<Integer> {
             UserException failure = shell.isCancelled() && !addedNodes.isEmpty()
                     ? new UserException(ExitCode.INTERRUPTED, "Cancelled.", "run the command again to start over", e)
                     : shell.errorReporter().toUserException(e);
-            throw shell.callIgnoringCancellation(() -> rollBack(cluster, failure));
+            throw shell.callIgnoringCancellation(() -> rollBack(cluster, failure, hadTakenEffect));
         }
         if (!empty) {
             // Rebalance the replicas even if the node already existed, because an earlier "node add" may have failed at
@@ -163,8 +165,13 @@ public final class NodeAddCommand implements Callable<Integer> {
         }
     }
 
-    /** Removes the nodes and files that this command has added, and returns the error to report. */
-    private UserException rollBack(LocalMembershipManager cluster, UserException failure) throws IOException {
+    /**
+     * Removes the nodes and files that this command has added, and returns the error to report.
+     *
+     * @param hadTakenEffect whether an earlier step of {@code cluster up --apply} has changed the cluster
+     */
+    private UserException rollBack(LocalMembershipManager cluster, UserException failure, boolean hadTakenEffect)
+            throws IOException {
         boolean refersToLog = failure.hint() != null && failure.hint().contains("cluster logs");
         List<String> remaining = new ArrayList<>();
         for (String name : addedNodes) {
@@ -184,6 +191,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         for (Path file : createdFiles.values().stream().flatMap(List::stream).toList()) {
             Files.deleteIfExists(file);
         }
+        shell.errorReporter().setMayHaveTakenEffect(hadTakenEffect || !remaining.isEmpty());
         if (addedNodes.isEmpty()) {
             return failure;
         } else if (remaining.isEmpty()) {
@@ -221,6 +229,16 @@ public final class NodeAddCommand implements Callable<Integer> {
             } else if (names.indexOf(name) != names.lastIndexOf(name)) {
                 throw UserException.usage("Node '" + name + "' is named twice.", null);
             }
+        }
+        names.forEach(this::rejectNameOfGroup);
+    }
+
+    /** Rejects a name that a group has. The controller's leader does so too, unless it runs an older release. */
+    private void rejectNameOfGroup(String name) {
+        String conflict = NameConflicts.findForNode(shell.connection().fetchShardMap(), name);
+        if (conflict != null) {
+            throw UserException.usage(
+                    conflict, "to give that group a replica on another node: kvctl replica add " + name + " NODE");
         }
     }
 
@@ -304,6 +322,7 @@ public final class NodeAddCommand implements Callable<Integer> {
     }
 
     private void registerWithController(String name, String nodeHost, int nodePort) {
+        rejectNameOfGroup(name);
         shell.connection().reconfigure("node add " + name, new Change.AddNode(name, nodeHost, nodePort, zone), 0);
     }
 

@@ -69,7 +69,14 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
             TopologyDiff diff = new TopologyDiff(dir, file, desired);
             boolean canChange =
                     changedFixedSettings(StoredTopology.read(dir), desired).isEmpty();
-            return canChange && (force || diff.haveMembersChanged()) ? diff : null;
+            if (!canChange || !(force || diff.haveMembersChanged())) {
+                return null;
+            }
+            ShardMap current = diff.fetchShardMap();
+            if (current != null) {
+                TopologyFiles.requireDistinctNames(current, desired);
+            }
+            return diff;
         } catch (TopologyException e) {
             throw TopologyFiles.toConfigError(e);
         }
@@ -93,8 +100,7 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
      * node reports a shard map.
      */
     private @Nullable List<List<String>> tryPlanCommands() {
-        ShardMap current =
-                Survey.of(dir, dir.endpoints().nodes(), STATUS_TIMEOUT_MS).map();
+        ShardMap current = fetchShardMap();
         if (current == null) {
             return null;
         }
@@ -106,6 +112,10 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
                 node -> current.nodes().stream().anyMatch(each -> each.name().equals(node))
                         && (isDown.test(node) || dir.state(node).alive());
         return new MembershipPlan(current, desired, wasStarted, isDown).commands();
+    }
+
+    private @Nullable ShardMap fetchShardMap() {
+        return Survey.of(dir, dir.endpoints().nodes(), STATUS_TIMEOUT_MS).map();
     }
 
     private List<List<String>> planCommands() {
@@ -248,6 +258,7 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
                 if (code != 0) {
                     return code;
                 }
+                shell.errorReporter().setMayHaveTakenEffect(true);
             }
             next = tryPlanCommands();
         }

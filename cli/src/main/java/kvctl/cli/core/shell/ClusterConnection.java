@@ -365,11 +365,13 @@ public final class ClusterConnection implements AutoCloseable {
     public Response.Reconfigured reconfigure(String description, Change change, long expectedNumber) {
         // Invalidate the cached shard map, because the configuration change may add or remove nodes and groups.
         map = null;
-        return callWithConflictAsUserError(() -> runTrackingInFlightWrite(
+        Response.Reconfigured result = callWithConflictAsUserError(() -> runTrackingInFlightWrite(
                 description,
                 "kvctl query",
                 () -> await(
                         client().admin().reconfigureAsync(change, expectedNumber, false), FailedRequest.CONTROLLER)));
+        shell.errorReporter().setMayHaveTakenEffect(true);
+        return result;
     }
 
     private static Response.Reconfigured callWithConflictAsUserError(Supplier<Response.Reconfigured> change) {

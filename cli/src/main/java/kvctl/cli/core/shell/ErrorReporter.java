@@ -34,6 +34,7 @@ public final class ErrorReporter {
     private final Shell shell;
     private @Nullable UserException lastError;
     private boolean muted;
+    private boolean mayHaveTakenEffect;
 
     ErrorReporter(Shell shell) {
         this.shell = shell;
@@ -49,6 +50,19 @@ public final class ErrorReporter {
     /** Enables or disables muting. While muted, errors are stored for {@link #takeLastError} but not printed. */
     public void setMuted(boolean on) {
         muted = on;
+    }
+
+    /** Returns whether a write of the running command has taken effect or may still do so. */
+    public boolean mayHaveTakenEffect() {
+        return mayHaveTakenEffect;
+    }
+
+    /**
+     * Sets whether a write of the running command has taken effect or may still do so. While that is true, no error is
+     * reported as not applied, whichever request it comes from (HAZARDS E10).
+     */
+    public void setMayHaveTakenEffect(boolean isPossible) {
+        mayHaveTakenEffect = isPossible;
     }
 
     /** Prints the error and returns its exit code. */
@@ -67,7 +81,8 @@ public final class ErrorReporter {
             shell.setOutputClosed(true);
             return ExitCode.OK.code();
         }
-        UserException userError = applySignalExitCode(adaptClientHint(toUserException(error), hasOption));
+        UserException userError =
+                applySignalExitCode(applyCommandOutcome(adaptClientHint(toUserException(error), hasOption)));
         lastError = userError;
         if (muted) {
             return userError.code().code();
@@ -94,8 +109,26 @@ public final class ErrorReporter {
                 || cause.hint().filter(hint::startsWith).isEmpty()) {
             return error;
         }
-        return new UserException(error.code(), error.getMessage(), ClientHints.adapt(hint, hasOption), cause)
-                .partlyDone(error.isPartlyDone());
+        return new UserException(error.code(), error.getMessage(), ClientHints.adapt(hint, hasOption), cause);
+    }
+
+    /**
+     * Makes an error cover all writes of the command. The retryable exit codes tell a script that nothing was applied,
+     * so they are replaced. Other codes name a cause that the user has to fix, and stay.
+     */
+    private UserException applyCommandOutcome(UserException error) {
+        boolean isUnknown =
+                error.getCause() instanceof KvException cause && cause.outcome() == KvException.Outcome.UNKNOWN;
+        if (!mayHaveTakenEffect && !isUnknown) {
+            return error;
+        }
+        return error.code().retryable()
+                ? new UserException(
+                        ExitCode.UNKNOWN_OUTCOME,
+                        error.getMessage() + " The command may have taken effect in part.",
+                        error.hint(),
+                        error)
+                : error.partlyDone(true);
     }
 
     /** Gives an error the exit code of the signal that is terminating the process, if there is one. */

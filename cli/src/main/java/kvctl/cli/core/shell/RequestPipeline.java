@@ -30,6 +30,7 @@ public final class RequestPipeline<T> {
     private long bytes;
     private T failedLabel;
     private @Nullable RuntimeException failure;
+    private boolean hasUnknownOutcome;
 
     private record PendingRequest<T>(T label, ByteBuffer key, long bytes, CompletableFuture<Result> response) {}
 
@@ -83,6 +84,7 @@ public final class RequestPipeline<T> {
         } catch (KvException | UserException e) {
             failedLabel = failure == null ? first.label() : failedLabel;
             failure = failure == null ? e : failure;
+            hasUnknownOutcome |= e instanceof KvException kv && kv.outcome() == KvException.Outcome.UNKNOWN;
             return;
         }
         resultHandler.accept(first.label(), result);
@@ -91,6 +93,11 @@ public final class RequestPipeline<T> {
     /** Returns the exception of the first failed request, or null if no request has failed. */
     public @Nullable RuntimeException failure() {
         return failure;
+    }
+
+    /** Returns whether any failed request, not only the first, may have taken effect or may still do so. */
+    public boolean hasUnknownOutcome() {
+        return hasUnknownOutcome;
     }
 
     /** Returns the label that the caller gave to the first failed request. */

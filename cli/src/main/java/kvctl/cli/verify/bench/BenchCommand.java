@@ -202,14 +202,15 @@ public final class BenchCommand implements Callable<Integer> {
         long startNs = shell.clock().nowNs();
         long seconds = 0;
         BenchResult previous = null;
+        long drainMs = shell.settings().requestTimeoutMs() + DRAIN_TIMEOUT_MS;
         long waitMs = durationMs == 0 ? POLL_INTERVAL_MS : Math.min(durationMs, POLL_INTERVAL_MS);
         while (waitMs > 0 && !stop.isStopRequested() && !load.awaitCompletion(waitMs)) {
             long nowNs = shell.clock().nowNs();
             if (load.isFill() && load.statistics().outageMs(nowNs) >= MAX_FILL_OUTAGE_MS) {
                 shell.printInfo(
                         "Stopping, because no write has succeeded for " + Durations.format(MAX_FILL_OUTAGE_MS) + ".");
-                load.stop();
-                return; // Waiting for the requests in flight would take another request timeout.
+                drainMs = 0; // Waiting for the requests in flight would take another request timeout.
+                break;
             }
             if (showProgress && nowNs - startNs >= (seconds + 1) * SECOND_NS) {
                 BenchResult current = load.statistics().snapshot(nowNs);
@@ -221,7 +222,10 @@ public final class BenchCommand implements Callable<Integer> {
             waitMs = durationMs == 0 ? POLL_INTERVAL_MS : Math.min(remainingMs, POLL_INTERVAL_MS);
         }
         load.stop();
-        load.awaitCompletion(shell.settings().requestTimeoutMs() + DRAIN_TIMEOUT_MS);
+        load.awaitCompletion(drainMs);
+        if (load.mayHaveWritten()) {
+            shell.errorReporter().setMayHaveTakenEffect(true);
+        }
     }
 
     private void printProgress(long second, @Nullable BenchResult previous, BenchResult current) {

@@ -7,8 +7,10 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import kvctl.client.KvClient;
+import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.cluster.view.Time;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +41,9 @@ public final class LoadGenerator {
     private final AtomicInteger activeClients;
     private final CompletableFuture<Void> done = new CompletableFuture<>();
     private final AtomicReference<Throwable> fatalError = new AtomicReference<>();
+
+    /** The number of writes that have been sent and have not failed without effect. */
+    private final AtomicLong possiblyAppliedWrites = new AtomicLong();
 
     /** The clients that have no request in flight. This queue's monitor also guards the three fields below. */
     private final Deque<Client> idleClients = new ArrayDeque<>();
@@ -83,6 +88,11 @@ public final class LoadGenerator {
 
     boolean isFill() {
         return plan.fill();
+    }
+
+    /** Returns whether any write has taken effect or may still do so. */
+    boolean mayHaveWritten() {
+        return possiblyAppliedWrites.get() > 0;
     }
 
     BenchStatistics statistics() {
@@ -241,18 +251,25 @@ public final class LoadGenerator {
             return switch (op) {
                 case READ ->
                     client.getAsync(key).thenApply(result -> RequestResult.fromClientResult(result, result.done()));
-                case WRITE ->
-                    client.putAsync(key, values.next(random))
-                            .thenApply(result -> RequestResult.fromClientResult(result, true));
+                case WRITE -> put(key).thenApply(result -> RequestResult.fromClientResult(result, true));
                 case RMW ->
                     client.getAsync(key)
-                            .thenCompose(read -> client.putAsync(key, values.next(random))
-                                    .thenApply(result -> RequestResult.fromClientResult(result, read.done())));
+                            .thenCompose(read ->
+                                    put(key).thenApply(result -> RequestResult.fromClientResult(result, read.done())));
                 case SCAN ->
                     client.scan(plan.dataset().prefixBytes(), key, 1 + random.nextInt(MAX_SCAN_ROWS))
                             .rest()
                             .thenApply(rows -> new RequestResult(!rows.isEmpty(), null, Result.NO_GROUP));
             };
+        }
+
+        private CompletableFuture<Result> put(byte[] key) {
+            possiblyAppliedWrites.incrementAndGet();
+            return client.putAsync(key, values.next(random)).whenComplete((result, error) -> {
+                if (error != null && KvClient.failure(error).outcome() == KvException.Outcome.NOT_APPLIED) {
+                    possiblyAppliedWrites.decrementAndGet();
+                }
+            });
         }
 
         private void onCompletion(PendingRequest request, RequestResult response, @Nullable Throwable error) {
