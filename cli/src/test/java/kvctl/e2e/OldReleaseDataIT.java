@@ -63,6 +63,13 @@ final class OldReleaseDataIT {
     }
 
     @Test
+    void clusterFromBeforeTransactionsKeepsItsValuesAndVersions() throws Exception {
+        Path home = unzipHome("/release-28bc628d/home.zip");
+        startCluster();
+        assertKeysMatchListing(home.resolve("keys.ndjson"));
+    }
+
+    @Test
     void flushedAndLoggedWritesKeepTheirValuesVersionsTtlsAndRequestIds() throws Exception {
         unzipHome("/release-da4996ad/home.zip");
         startCluster();
