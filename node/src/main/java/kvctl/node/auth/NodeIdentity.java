@@ -106,10 +106,8 @@ public record NodeIdentity(
      * on, so the comparison covers both directions.
      */
     private HelloReply.@Nullable Refused validatePeer(Hello hello) {
-        String difference = hello.layout().isEmpty()
-                ? null
-                : InitialLayout.findDifference(
-                        node.name(), InitialLayout.format(topology), sanitizeName(hello.name()), hello.layout());
+        String difference = InitialLayout.findDifference(
+                node.name(), InitialLayout.format(topology), sanitizeName(hello.name()), hello.layout());
         if (difference != null) {
             return createHelloRejection(
                     HelloReply.Code.WRONG_CLUSTER,

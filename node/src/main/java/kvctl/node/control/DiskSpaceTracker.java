@@ -180,7 +180,8 @@ public final class DiskSpaceTracker {
             ShardMap map, int groupId, boolean isSmall, IntPredicate isAlive) {
         Level worstAllowed = isSmall ? Level.LITTLE : Level.ENOUGH;
         ShardMap.Group group = map.group(groupId);
-        List<Integer> members = group.nodeIds();
+        // A replica outlives its group in the map until the group confirms the removal.
+        List<Integer> members = group == null ? List.of(nodeId) : group.nodeIds();
         int fullNodeId = freeSpaceLevelOf(nodeId).compareTo(worstAllowed) > 0 ? nodeId : 0;
         for (int i = 0; i < members.size() && fullNodeId == 0; i++) {
             fullNodeId = freeSpaceLevelOf(members.get(i)).compareTo(worstAllowed) > 0 ? members.get(i) : 0;

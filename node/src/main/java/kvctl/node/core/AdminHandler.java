@@ -203,7 +203,7 @@ final class AdminHandler {
 
     private Response handleLeadershipTransfer(Request.TransferLeadership transfer) {
         int groupId = transfer.groupId();
-        if (!raft.groupIds().contains(groupId)) {
+        if (!raft.groupIds().contains(groupId) || groups.latestMap().group(groupId) == null) {
             return groups.noReplicaRejection(groupId);
         }
         boolean isPin = transfer.toNodeId() == 0;

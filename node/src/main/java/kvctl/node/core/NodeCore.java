@@ -83,6 +83,11 @@ public final class NodeCore {
             return true;
         }
 
+        /** Returns whether this node has a working connection to the given node. */
+        default boolean isConnected(int nodeId) {
+            return true;
+        }
+
         /**
          * Notifies the transport that the set of nodes or their disk incarnations have changed.
          *
@@ -352,6 +357,9 @@ public final class NodeCore {
             reconcileWithShardMap(nowMs);
         }
         syncMapFromController(nowMs);
+        if (replicaManager.deleteRemovedReplicas(mapCache.shardMap(), nowMs)) {
+            reconcileWithShardMap(nowMs);
+        }
         broadcastMapIfLeader();
         mapCache.pollIfDue(nowMs);
         router.finishIteration();

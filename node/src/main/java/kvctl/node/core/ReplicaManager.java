@@ -1,6 +1,7 @@
 package kvctl.node.core;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -21,6 +22,7 @@ import kvctl.node.memory.MemoryBudget.Share;
 import kvctl.node.memory.MemoryShare;
 import kvctl.node.migration.ShardMigrator;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Hello;
 import kvctl.protocol.ShardMap;
@@ -28,6 +30,7 @@ import kvctl.raft.ElectionTimeoutSource;
 import kvctl.raft.Members.Member;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftConfig;
+import kvctl.raft.RaftStatus;
 import kvctl.raft.RaftStore.WritePressure;
 import kvctl.raft.StateMachine;
 import kvctl.storage.Storage;
@@ -36,7 +39,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Manages the lifecycle of this node's replicas according to the shard map and the desired membership. It starts a
- * replica that is assigned to this node, and stops and deletes a replica that its group no longer needs (HAZARDS G11).
+ * replica that is assigned to this node, and stops and deletes a replica that its group no longer needs (HAZARDS G11, M16).
  * Group ids and replica ids are never reused, so a deleted replica is never needed again.
  */
 final class ReplicaManager implements ShardMigrator.LocalReplicas {
@@ -48,6 +51,12 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
      * {@link #EMPTY_DISK_KEY}. Its value is the protocol version at bootstrap, or 1 if that was before version 6.
      */
     private static final String BOOTSTRAPPED_KEY = "founded";
+
+    /**
+     * The node metadata key that records the group and the map revision of the latest deletion before it begins. A
+     * partly deleted replica has lost its id and its votes, and must not be started again.
+     */
+    private static final String DELETION_KEY = "deletion";
 
     /** The sessions of all groups may take one of this many parts of the storage. */
     private static final int SESSION_SPACE_DIVISOR = 8;
@@ -68,6 +77,11 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
     private final @Nullable ElectionTimeoutSource sharedJitter;
 
     private final TreeMap<Integer, KvStateMachine> machines = new TreeMap<>();
+
+    /** The groups whose local replica still runs although the map does not list it. */
+    private final SortedSet<Integer> unlistedGroupIds = new TreeSet<>();
+
+    private final ReplicaRemovalGuard removalGuard;
     private @Nullable Controller controller;
     private DesiredMembership desiredMembership = DesiredMembership.INITIAL;
     private boolean isBootstrapMember;
@@ -91,6 +105,8 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         this.raft = raft;
         this.storage = dependencies.storage();
         this.watermarks = watermarks;
+        this.removalGuard =
+                new ReplicaRemovalGuard(self.settings().electionMs(), dependencies.transport()::isConnected);
         this.random = dependencies.random();
         this.sharedJitter =
                 topology.isOnOneMachine() ? ElectionTimeoutSource.createSharedByReplicas(random.split()) : null;
@@ -194,22 +210,25 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         return assignment == null ? 0 : assignment.members().get(0).nodeId();
     }
 
-    /** Starts and stops local replicas to match the shard map and the desired membership. */
+    /** Starts and deletes local replicas to match the shard map and the desired membership. */
     void reconcileWithShardMap(ShardMap map, DesiredMembership newMembership, long nowMs) {
         desiredMembership = newMembership;
+        resumeUnlistedReplicas(map, nowMs);
+        unlistedGroupIds.clear();
         for (int groupId : raft.groupIds()) {
-            ShardMap.Group group = map.group(groupId);
-            if (group == null || !desiredMembership.assignmentOf(group).needsMember(localMember(groupId))) {
-                stopReplica(groupId);
+            if (isListed(groupId, map)) {
+                removalGuard.reset(groupId);
+            } else {
+                unlistedGroupIds.add(groupId);
             }
         }
+        deleteRemovedReplicas(map, nowMs);
         for (ShardMap.Group group : map.groups()) {
             if (!raft.groupIds().contains(group.groupId()) && isNodeAdmitted()) {
-                startReplica(group, desiredMembership.assignmentOf(group), nowMs);
+                startAssignedReplica(group.groupId(), desiredMembership.assignmentOf(group), nowMs);
             }
         }
         machines.values().forEach(machine -> machine.limitCaches(limits.groupCacheBytes() / machines.size()));
-        deleteOrphanedGroups();
     }
 
     /** Returns the identity of this node's replica in the group's Raft membership. */
@@ -217,28 +236,97 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         return new Member(self.id(), storage.replicaId(groupId));
     }
 
+    private boolean isListed(int groupId, ShardMap map) {
+        ShardMap.Group group = map.group(groupId);
+        return group != null && desiredMembership.assignmentOf(group).needsMember(localMember(groupId));
+    }
+
     /**
-     * Deletes the stored data of groups whose deletion was interrupted by a crash. This is safe because the shard map
-     * is persisted before a new group is started.
+     * Deletes the replicas that the map does not list and whose group confirms that. Must be called after every
+     * event-loop iteration, and is cheap if all replicas are listed.
+     *
+     * @return true if a replica was deleted, so that {@link #reconcileWithShardMap} may have to start its successor
      */
-    private void deleteOrphanedGroups() {
+    boolean deleteRemovedReplicas(ShardMap map, long nowMs) {
+        boolean hasDeleted = false;
+        for (int groupId : List.copyOf(unlistedGroupIds)) {
+            RaftStatus status = raft.replicaStatus(groupId);
+            if (isDiskSuperseded()
+                    || ReplicaRemovalGuard.isConfirmedByLog(localMember(groupId), status, machines.get(groupId), map)
+                    || (!contradictsTopology(groupId, map) && removalGuard.isAbandoned(status, map, nowMs))) {
+                deleteReplica(groupId, map);
+                hasDeleted = true;
+            }
+        }
+        return hasDeleted;
+    }
+
+    /** Returns whether the cluster has readmitted this node with another disk, so that no peer accepts this one. */
+    private boolean isDiskSuperseded() {
+        return desiredMembership.incarnations().containsKey(self.id()) && !isNodeAdmitted();
+    }
+
+    /** Returns whether the map gives a group other initial members than this node's topology does. */
+    private boolean contradictsTopology(int groupId, ShardMap map) {
+        ShardMap.Group initial = initialMap.group(groupId);
+        ShardMap.Group current = map.group(groupId);
+        return initial != null
+                && current != null
+                && !desiredMembership.assignmentOf(current).initialNodeIds().equals(initial.nodeIds());
+    }
+
+    /**
+     * Starts the stored replicas that the map does not list after a restart, so that their groups can confirm the
+     * removal. It first completes a deletion that a crash has interrupted.
+     */
+    private void resumeUnlistedReplicas(ShardMap map, long nowMs) {
         for (int groupId : storage.groupIds()) {
-            if (!raft.groupIds().contains(groupId)) {
+            if (raft.groupIds().contains(groupId) || (isListed(groupId, map) && isNodeAdmitted())) {
+                continue;
+            }
+            boolean isDeleted = Arrays.equals(storage.nodeMetadata().get(DELETION_KEY), encodeDeletion(groupId, map));
+            List<Integer> initialNodeIds = isDeleted ? null : findInitialNodeIds(groupId, map);
+            if (initialNodeIds == null || isDiskSuperseded()) {
                 storage.removeGroup(groupId);
+            } else {
+                startReplica(groupId, initialNodeIds, nowMs);
             }
         }
     }
 
-    private void startReplica(ShardMap.Group group, ReplicaAssignment assignment, long nowMs) {
+    /**
+     * Returns the nodes with which to start a stored replica that the map does not list, or null if they are unknown.
+     * They matter only to an initial member that has not stored its group's membership yet.
+     */
+    private @Nullable List<Integer> findInitialNodeIds(int groupId, ShardMap map) {
+        if (storage.replicaId(groupId) != 0 || storage.loadMembers(groupId) != null) {
+            return List.of(self.id());
+        }
+        ShardMap.Group initial = initialMap.group(groupId);
+        ShardMap.Group current = map.group(groupId);
+        List<Integer> nodeIds = initial != null
+                ? initial.nodeIds()
+                : current != null ? desiredMembership.assignmentOf(current).initialNodeIds() : List.of();
+        return nodeIds.contains(self.id()) ? nodeIds : null;
+    }
+
+    private void startAssignedReplica(int groupId, ReplicaAssignment assignment, long nowMs) {
         Member assigned = assignment.memberOn(self.id());
         if (assigned == null) {
             return;
         }
-        int groupId = group.groupId();
+        ShardMap.Group initial = initialMap.group(groupId);
+        if (assigned.replicaId() == 0 && initial != null && !initial.nodeIds().contains(self.id())) {
+            return; // The map comes from another layout, and this replica could form a second group with the same id.
+        }
         if (!assigned.equals(localMember(groupId))) {
             storage.removeGroup(groupId);
             storage.createJoiningReplica(groupId, assigned.replicaId());
         }
+        startReplica(groupId, initial == null ? assignment.initialNodeIds() : initial.nodeIds(), nowMs);
+    }
+
+    private void startReplica(int groupId, List<Integer> initialNodeIds, long nowMs) {
         StateMachine machine;
         if (groupId == ShardMap.CONTROLLER) {
             controller = new Controller(storage.groupTables(groupId), initialMap, initialGroups());
@@ -257,14 +345,24 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         RandomGenerator groupRandom = random.split();
         raft.addGroup(
                 groupId,
-                raftConfig(assignment.initialNodeIds()),
+                raftConfig(initialNodeIds),
                 machine,
                 groupRandom,
                 sharedJitter == null ? groupRandom::nextInt : sharedJitter,
                 nowMs);
     }
 
-    private void stopReplica(int groupId) {
+    private static byte[] encodeDeletion(int groupId, ShardMap map) {
+        BytesWriter out = new BytesWriter();
+        out.varint(groupId);
+        out.varint(map.revision());
+        return out.toBytes();
+    }
+
+    private void deleteReplica(int groupId, ShardMap map) {
+        storage.nodeMetadata().put(DELETION_KEY, encodeDeletion(groupId, map));
+        unlistedGroupIds.remove(groupId);
+        removalGuard.reset(groupId);
         raft.removeGroup(groupId);
         machines.remove(groupId);
         controller = groupId == ShardMap.CONTROLLER ? null : controller;

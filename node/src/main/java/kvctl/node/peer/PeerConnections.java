@@ -255,6 +255,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         return link != null && link.identityConfirmed;
     }
 
+    @Override
     public boolean isConnected(int nodeId) {
         PeerLink link = findLink(nodeId);
         return link != null && link.channel != null;

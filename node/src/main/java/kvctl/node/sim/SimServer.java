@@ -19,6 +19,7 @@ import kvctl.node.fault.SimFaultInjector;
 import kvctl.node.loop.Inbox;
 import kvctl.node.loop.IterationDriver;
 import kvctl.node.memory.MemoryBudget;
+import kvctl.node.topology.InitialLayout;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.NodeSight;
@@ -82,12 +83,16 @@ public final class SimServer extends SimProcess {
     private static final Response INBOX_FULL =
             new Response.Refused(Response.Code.BUSY, "The node has too many waiting requests.", 0);
 
-    private final Topology topology;
     private final SimLimits limits;
-    private final Topology.Node self;
     private final PacketSender sender;
     private final LifecycleListener listener;
     private final RandomGenerator rng;
+    private Topology topology;
+    private Topology.Node self;
+
+    /** The layout in this node's hello, which is empty if the node acts as an older release. */
+    private String layout;
+
     private MemoryDisk disk = new MemoryDisk();
     private KnownPeers peers = new KnownPeers();
     private long diskIncarnation;
@@ -130,13 +135,23 @@ public final class SimServer extends SimProcess {
             PacketSender sender,
             LifecycleListener listener) {
         super(simulation, nodeId, "n" + nodeId);
-        this.topology = topology;
+        setTopology(topology, true);
         this.limits = limits;
-        this.self = topology.node(nodeId);
         this.sender = sender;
         this.listener = listener;
         this.rng = simulation.newRandom("server " + nodeId);
         this.diskIncarnation = nodeId;
+    }
+
+    /**
+     * Sets the topology from which the node starts next.
+     *
+     * @param comparesLayouts false to act as an older release, which neither sends nor checks the initial layout
+     */
+    void setTopology(Topology newTopology, boolean comparesLayouts) {
+        topology = newTopology;
+        self = newTopology.node(nodeId());
+        layout = comparesLayouts ? InitialLayout.format(newTopology) : "";
     }
 
     MemoryBudget memoryBudget() {
@@ -280,6 +295,10 @@ public final class SimServer extends SimProcess {
     }
 
     private boolean acceptsPeer(SimServer other) {
+        if (!topology.cluster().equals(other.topology.cluster())
+                || !InitialLayout.areCompatible(layout, other.layout)) {
+            return false;
+        }
         if (peers.verifyOrRecordIncarnation(other.nodeId(), other.diskIncarnation)) {
             return true;
         }
@@ -609,6 +628,11 @@ public final class SimServer extends SimProcess {
         @Override
         public boolean isConnectedWithOtherIncarnation(int nodeId, long incarnation) {
             return connectedPeers.contains(nodeId) && peers.isKnownWithOtherIncarnation(nodeId, incarnation);
+        }
+
+        @Override
+        public boolean isConnected(int nodeId) {
+            return connectedPeers.contains(nodeId) && sender.areConnected(nodeId(), nodeId);
         }
 
         @Override

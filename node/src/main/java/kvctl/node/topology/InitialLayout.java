@@ -43,10 +43,16 @@ public final class InitialLayout {
         return text.toString();
     }
 
-    /**
-     * Describes the first difference between the layouts of two nodes in one line, or returns null if there is none.
-     */
+    /** Returns whether two nodes may be peers. The layout of an older release is empty, and matches any other. */
+    public static boolean areCompatible(String layout, String peerLayout) {
+        return layout.isEmpty() || peerLayout.isEmpty() || layout.equals(peerLayout);
+    }
+
+    /** Describes the first difference between two layouts in one line, or returns null if they are compatible. */
     public static @Nullable String findDifference(String node, String layout, String peer, String peerLayout) {
+        if (areCompatible(layout, peerLayout)) {
+            return null;
+        }
         Map<String, String> lines = indexByPart(layout);
         Map<String, String> peerLines = indexByPart(peerLayout);
         Set<String> parts = new LinkedHashSet<>(lines.keySet());
@@ -61,7 +67,7 @@ public final class InitialLayout {
                 return node + " has " + quote(line) + ", but " + peer + " has " + quote(peerLine);
             }
         }
-        return null;
+        return "their parts are in a different order";
     }
 
     /** Returns the lines by the part that they describe, such as "shards" or "group 2". */
