@@ -83,6 +83,7 @@ public final class LocalCluster implements AutoCloseable {
                 .credentials(localNodes.credentials())
                 .endpoints(addresses())
                 .clusterId(LocalNodes.CLUSTER_NAME)
+                .nodeVerifier(localNodes.verifier())
                 .requestTimeout(REQUEST_TIMEOUT)
                 .logging(false)
                 .build();

@@ -1,11 +1,13 @@
 package kvctl.client;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The immutable configuration of a client. {@link KvClient.Builder} describes each setting. */
 record ClientConfig(
         List<String> endpoints,
         String clusterId,
+        @Nullable NodeVerifier nodeVerifier,
         String name,
         Credentials credentials,
         int colocatedNodeId,

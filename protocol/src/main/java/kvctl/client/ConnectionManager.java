@@ -439,6 +439,10 @@ final class ConnectionManager {
                     node, "belongs to cluster '" + hello.clusterId() + "', not '" + clusterId + "'");
             return;
         }
+        if (config.nodeVerifier() != null && !config.nodeVerifier().isOwnNode(node.address, hello.incarnation())) {
+            closeIncompatibleConnection(node, "belongs to another cluster that is also called '" + clusterId + "'");
+            return;
+        }
         if (node.nodeId != 0 && node.nodeId != hello.nodeId() && hello.map() != null) {
             updateShardMap(hello.map()); // A newer map may show that another node has taken over the address.
         }

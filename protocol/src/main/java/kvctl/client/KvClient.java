@@ -9,6 +9,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import kvctl.protocol.Ack;
+import kvctl.protocol.Internal;
 import kvctl.protocol.KeyEvent;
 import org.jspecify.annotations.Nullable;
 
@@ -34,6 +35,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Requests run concurrently, with no ordering guarantee: wait for a
  * request to complete before sending one that depends on it. Keys, values and transactions are copied before a method
  * returns, so the caller may reuse its arrays immediately.
+ *
+ * <p>If the cluster is deleted and a new one takes over its name and addresses, the client connects to the new one. Its
+ * watches and unfinished scans then fail with {@code CONFLICT}, and its locks are lost.
  *
  * <p>The {@code with} and {@code during} methods return <em>views</em>: clients with other options that share the
  * connections of the original. A view is cheap, does not need to be closed, and works until the original is closed.
@@ -328,6 +332,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
     public static final class Builder {
         private List<String> endpoints = List.of();
         private String clusterId = "";
+        private @Nullable NodeVerifier nodeVerifier;
         private String name = "client";
         private Credentials credentials = Credentials.NONE;
         private @Nullable Supplier<String> tokenSupplier;
@@ -366,11 +371,18 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
         }
 
         /**
-         * Restricts the client to the cluster with this id. By default, the client accepts the first cluster that
-         * responds.
+         * Restricts the client to the clusters with this name. By default, the client keeps to the name of the first
+         * cluster that responds.
          */
         public Builder clusterId(String value) {
             clusterId = value;
+            return this;
+        }
+
+        /** Restricts the client to the nodes that the verifier accepts. */
+        @Internal
+        public Builder nodeVerifier(@Nullable NodeVerifier value) {
+            nodeVerifier = value;
             return this;
         }
 
@@ -563,6 +575,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
                     new ClientConfig(
                             endpoints,
                             clusterId,
+                            nodeVerifier,
                             name,
                             credentials.withOverrides(tokenSupplier, engineFactory != null),
                             colocatedNodeId,

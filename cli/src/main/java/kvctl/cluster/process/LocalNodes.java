@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 import kvctl.client.Credentials;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.LocalNodeVerifier;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.view.Survey;
@@ -111,6 +112,11 @@ public final class LocalNodes implements AutoCloseable {
             nodes.close();
             throw e;
         }
+    }
+
+    /** Returns the verifier that keeps a client from using another test's cluster, which may reuse a free port. */
+    public LocalNodeVerifier verifier() {
+        return new LocalNodeVerifier(dir);
     }
 
     /** Returns the directory that {@code KVCTL_HOME} must name for commands to find this cluster. */
@@ -228,8 +234,7 @@ public final class LocalNodes implements AutoCloseable {
     /** Polls the status of all nodes except the paused ones, which would only delay the result until the timeout. */
     public Survey survey(long timeoutMs) {
         return Survey.of(
-                credentials(),
-                CLUSTER_NAME,
+                dir,
                 StoredTopology.toEndpoints(topology, 0).nodes().stream()
                         .filter(node -> !isPaused(node.name()))
                         .toList(),

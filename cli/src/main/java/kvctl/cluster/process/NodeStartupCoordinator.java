@@ -12,11 +12,11 @@ import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.LocalNodeVerifier;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Survey;
@@ -160,10 +160,9 @@ public final class NodeStartupCoordinator {
 
     private boolean pollUntil(Predicate<Survey> isDone, long waitMs, BooleanSupplier cancelled) throws IOException {
         Endpoints endpoints = dir.endpoints();
-        Credentials credentials = dir.credentials(endpoints);
         Poll.CheckedSupplier<Boolean, IOException> poll = () -> {
             throwIfAnyNodeExited();
-            Survey survey = Survey.of(credentials, endpoints.clusterId(), endpoints.nodes(), STATUS_TIMEOUT_MS);
+            Survey survey = Survey.of(dir, endpoints.nodes(), STATUS_TIMEOUT_MS);
             reportProgress(survey);
             if (isDone.test(survey)) {
                 return true;
@@ -273,16 +272,10 @@ public final class NodeStartupCoordinator {
         if (reportedIds.equals(faultIdsByNode)) {
             return cachedFaults;
         }
-        Endpoints endpoints = dir.endpoints();
         List<FaultStatus> fetched = new ArrayList<>();
-        try (KvClient client = KvClient.builder()
-                .endpoints(
-                        endpoints.nodes().stream().map(Endpoints.Node::address).toList())
-                .clusterId(endpoints.clusterId())
-                .credentials(dir.credentials(endpoints))
+        try (KvClient client = LocalNodeVerifier.clientBuilder(dir)
                 .name("kvctl start")
                 .giveUpWhenAllRefuse(true)
-                .logging(false)
                 .build()) {
             for (int nodeId : reportedIds.keySet()) {
                 Response response =

@@ -12,6 +12,7 @@ import java.util.concurrent.Future;
 import kvctl.client.Credentials;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.LocalNodeVerifier;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.NodeStatus;
@@ -30,10 +31,14 @@ public record Survey(
         Map<String, NodeStatus> answers, @Nullable ShardMap map) {
     private static final int MAX_THREADS = 16;
 
-    /** Polls the given nodes of a local cluster for their status, using the credentials in the cluster's directory. */
+    /**
+     * Polls the given nodes of a local cluster for their status, using the credentials in the cluster's directory. A
+     * node of another cluster at the same address counts as no response.
+     */
     public static Survey of(ClusterDir dir, List<Endpoints.Node> nodes, long timeoutMs) {
         Endpoints endpoints = dir.endpoints();
-        return of(dir.credentials(endpoints), endpoints.clusterId(), nodes, timeoutMs);
+        LocalNodeVerifier verifier = new LocalNodeVerifier(dir);
+        return of(dir.credentials(endpoints), endpoints.clusterId(), nodes, timeoutMs, verifier);
     }
 
     /**
@@ -42,6 +47,15 @@ public record Survey(
      * @param timeoutMs the timeout for each node
      */
     public static Survey of(Credentials credentials, String clusterId, List<Endpoints.Node> nodes, long timeoutMs) {
+        return of(credentials, clusterId, nodes, timeoutMs, null);
+    }
+
+    private static Survey of(
+            Credentials credentials,
+            String clusterId,
+            List<Endpoints.Node> nodes,
+            long timeoutMs,
+            @Nullable LocalNodeVerifier verifier) {
         Hello hello = Hello.ofClient(clusterId, "kvctl cluster");
         Map<String, NodeStatus> answers = new LinkedHashMap<>();
         ShardMap map = null;
@@ -59,7 +73,10 @@ public record Survey(
             }
             for (int i = 0; i < nodes.size(); i++) {
                 StatusProbe.Result result = awaitNodeStatus(futures.get(i));
-                if (result != null) {
+                if (result != null
+                        && (verifier == null
+                                || verifier.isOwnNode(
+                                        nodes.get(i), result.status().incarnation()))) {
                     answers.put(nodes.get(i).name(), result.status());
                     boolean newer =
                             map == null || result.map() != null && result.map().revision() > map.revision();

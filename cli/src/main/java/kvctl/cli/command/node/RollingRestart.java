@@ -13,7 +13,7 @@ import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
-import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.LocalNodeVerifier;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.ClusterView;
 import kvctl.node.topology.FailureDomains;
@@ -54,15 +54,9 @@ final class RollingRestart implements AutoCloseable {
     RollingRestart(LocalNodeStarter starter) {
         this.starter = starter;
         this.shell = starter.shell();
-        Endpoints endpoints = starter.dir().endpoints();
-        this.client = KvClient.builder()
-                .endpoints(
-                        endpoints.nodes().stream().map(Endpoints.Node::address).toList())
-                .clusterId(endpoints.clusterId())
-                .credentials(starter.dir().credentials(endpoints))
+        this.client = LocalNodeVerifier.clientBuilder(starter.dir())
                 .name("kvctl restart")
                 .giveUpWhenAllRefuse(true)
-                .logging(false)
                 .build();
     }
 

@@ -13,6 +13,7 @@ import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.local.LocalNodeVerifier;
 import kvctl.text.AccessTokenParser;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
@@ -168,6 +169,7 @@ public record Target(
                 .credentials(credentials)
                 .endpoints(addresses)
                 .clusterId(clusterId)
+                .nodeVerifier(dir == null ? null : new LocalNodeVerifier(dir))
                 .name("kvctl")
                 .requestTimeout(Duration.ofMillis(timeoutMs))
                 .giveUpWhenAllRefuse(true)
