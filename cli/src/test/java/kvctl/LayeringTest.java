@@ -462,7 +462,7 @@ final class LayeringTest {
     /** The top-level classes of the client's layers, lowest first. They share a package to remain package-private. */
     private static final List<String> CLIENT_LAYERS = List.of(
             // Values
-            "ClientConfig Credentials KvException Reads RequestId Result Seen SharedDeadline Timeouts TlsEngineFactory",
+            "ClientConfig Credentials KvException NodeVerifier Reads RequestId Result Seen SharedDeadline Timeouts TlsEngineFactory",
             // Transport
             "ClientFuture FutureCopies HostNameCheck HostNameLink LocalProcess SocketLink SocketTransport"
                     + " SslContextEngineFactory TaskScheduler TlsChannel Transport",
@@ -475,7 +475,7 @@ final class LayeringTest {
             // Dispatch
             "CallDispatcher CallSubmitter",
             // Watches
-            "GroupWatchStream ShardFeed WatchCursor WatchMultiplexer WatchPoller WatchSubscription",
+            "GroupWatchStream ShardFeed WatchCursor WatchMultiplexer WatchPoller WatchPosition WatchSubscription",
             // API
             "AdminClient CursorReadFuture KeyValueOperations KvClient KvLock LegacyAdminMethods LockAcquisition"
                     + " Machines Programs Replicas Scan ScanMerger Watch Ways package-info");

@@ -33,6 +33,9 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         /** Fails the work of the views that have been closed, or all work if the client has been closed. */
         void onClosed(KvException failure);
 
+        /** Fails the work that depends on the state of the old cluster. The extension is not used again. */
+        void onClusterReplaced();
+
         void checkInvariants();
     }
 
@@ -89,6 +92,11 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
     @Nullable
     ShardMap shardMap() {
         return connections.shardMap();
+    }
+
+    /** Returns the lifetime id of the cluster, or 0 if no node has reported one. May be called from any thread. */
+    long lifetimeId() {
+        return connections.lifetimeId();
     }
 
     void refreshShardMap() {
@@ -352,6 +360,28 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
                     action != Action.NONE && call.state != State.AWAITING_WINDOW && call.state != State.DONE;
             if (isRerouted || call.state == State.AWAITING_MAP) {
                 route(call);
+            }
+        }
+    }
+
+    /** Starts every call again in the new cluster, except the writes that the old one may have applied. */
+    @Override
+    public void onClusterReplaced() {
+        Extension previous = extension;
+        extension = null;
+        if (previous != null) {
+            previous.onClusterReplaced();
+        }
+        nodeQueues.clear();
+        List<Call> calls = List.copyOf(active);
+        for (Call call : calls) {
+            call.pendingAttempts.clear();
+            call.request = null; // A read names the newest version that the client has seen.
+            scheduleRetry(call, transport.nowMs());
+        }
+        for (Call call : calls) {
+            if (call.state != State.DONE && call.attempts > 0 && call.outcome.isUnknown()) {
+                fail(call, ClientErrors.clusterReplacedError(call));
             }
         }
     }

@@ -108,6 +108,19 @@ final class ClientErrors {
                 call, KvException.Code.CLOSED, "The client was closed before " + describeCall(call) + " completed.");
     }
 
+    static KvException clusterReplacedError(Call call) {
+        return unknownOutcomeError(
+                describeCall(call) + " was sent to a cluster that a new one has since replaced.", null, null);
+    }
+
+    /** Creates the error of a watch or scan that began in a cluster that a new one has replaced. */
+    static KvException clusterReplacedError(String subject) {
+        return KvException.notAppliedError(
+                KvException.Code.CONFLICT,
+                subject + " belongs to another cluster, such as one that was purged before this one was created.",
+                "read the keys again, and continue from there");
+    }
+
     static KvException watchClientClosedError() {
         return KvException.notAppliedError(KvException.Code.CLOSED, "The client of the watch was closed.");
     }

@@ -31,6 +31,12 @@ final class ConnectionManager {
          */
         void onShardMapChanged(@Nullable ShardMap previous);
 
+        /**
+         * Called when a new cluster has taken the place of the client's. The map of the new cluster has been adopted, and
+         * no connection to the old one remains.
+         */
+        void onClusterReplaced();
+
         /** Called when the connection to a node has opened, so the calls that were waiting for it can be sent. */
         void onConnected(NodeLink node);
 
@@ -78,6 +84,10 @@ final class ConnectionManager {
     private Seen @Nullable [] watermarks;
 
     private String clusterId;
+
+    /** The id that tells the cluster from others with its name, or 0 until a node has reported one. */
+    private volatile long lifetimeId;
+
     private int nextEndpoint;
 
     /**
@@ -113,6 +123,11 @@ final class ConnectionManager {
     @Nullable
     ShardMap shardMap() {
         return map;
+    }
+
+    /** Returns the lifetime id of the cluster, or 0 if no node has reported one. May be called from any thread. */
+    long lifetimeId() {
+        return lifetimeId;
     }
 
     List<NodeLink> bootstrapEndpoints() {
@@ -201,17 +216,7 @@ final class ConnectionManager {
                 || received.revision() > map.revision()
                 || received.revision() == map.revision() && !areSameNodes(received.nodes(), map.nodes());
         if (newer) {
-            map = received;
-            groups.clear();
-            linksById.clear();
-            for (ShardMap.Group group : received.groups()) {
-                groups.put(group.groupId(), group);
-            }
-            leaders.keySet().retainAll(groups.keySet());
-            for (ShardMap.Node node : received.nodes()) {
-                linksById.put(node.nodeId(), resolveLinkForNode(node));
-            }
-            linksByAddress.values().removeIf(this::isUnusedLinkToRemovedNode);
+            setShardMap(received);
         }
         for (ShardMap.Group group : received.groups()) {
             if (cachedLeaderId(group.groupId()) == 0 && group.leaderId() != 0) {
@@ -221,6 +226,20 @@ final class ConnectionManager {
         if (newer) {
             listener.onShardMapChanged(previous);
         }
+    }
+
+    private void setShardMap(ShardMap received) {
+        map = received;
+        groups.clear();
+        linksById.clear();
+        for (ShardMap.Group group : received.groups()) {
+            groups.put(group.groupId(), group);
+        }
+        leaders.keySet().retainAll(groups.keySet());
+        for (ShardMap.Node node : received.nodes()) {
+            linksById.put(node.nodeId(), resolveLinkForNode(node));
+        }
+        linksByAddress.values().removeIf(this::isUnusedLinkToRemovedNode);
     }
 
     private boolean isUnusedLinkToRemovedNode(NodeLink link) {
@@ -440,7 +459,11 @@ final class ConnectionManager {
             return;
         }
         if (config.nodeVerifier() != null && !config.nodeVerifier().isOwnNode(node.address, hello.incarnation())) {
-            closeIncompatibleConnection(node, "belongs to another cluster that is also called '" + clusterId + "'");
+            closeIncompatibleConnection(node, describeNamesake());
+            return;
+        }
+        if (lifetimeId != 0 && hello.lifetimeId() != 0 && hello.lifetimeId() != lifetimeId) {
+            onOtherClusterReached(node, hello);
             return;
         }
         if (node.nodeId != 0 && node.nodeId != hello.nodeId() && hello.map() != null) {
@@ -460,6 +483,8 @@ final class ConnectionManager {
             return;
         }
         clusterId = hello.clusterId();
+        lifetimeId = lifetimeId == 0 ? hello.lifetimeId() : lifetimeId;
+        node.lifetimeId = hello.lifetimeId();
         hasMultipleForwards |= node.dialedAddress.equals(node.forwardedAddress) && hello.nodeId() != forwardedNodeId;
         node.state = NodeLink.State.OPEN;
         node.nodeId = hello.nodeId();
@@ -479,6 +504,54 @@ final class ConnectionManager {
         }
         health.onNodeResponded(node);
         listener.onConnected(node);
+    }
+
+    /**
+     * Handles a node of another cluster that has this one's name. The client moves to that cluster only if its own has
+     * disappeared, because the node may merely have taken the port of one that is down.
+     */
+    private void onOtherClusterReached(NodeLink node, HelloReply.Accepted hello) {
+        if (hello.map() == null || checkOwnClusterMayRespond(node)) {
+            node.link.close();
+            onDisconnected(node, Transport.Closed.LOST, describeNamesake());
+            return;
+        }
+        for (NodeLink link : linksByAddress.values()) {
+            if (link.state != NodeLink.State.IDLE) {
+                link.link.close();
+                link.markDisconnected();
+            }
+            link.nodeId = 0;
+        }
+        linksByAddress.values().retainAll(endpoints);
+        lifetimeId = hello.lifetimeId();
+        watermarks = null;
+        leaders.clear();
+        setShardMap(hello.map());
+        listener.onClusterReplaced();
+    }
+
+    private String describeNamesake() {
+        return "belongs to another cluster that is also called '" + clusterId + "'";
+    }
+
+    /** Returns whether a node of the client's cluster may still respond, and connects to those not tried recently. */
+    private boolean checkOwnClusterMayRespond(NodeLink except) {
+        long nowMs = transport.nowMs();
+        boolean mayRespond = false;
+        for (NodeLink link : List.copyOf(linksById.values())) {
+            boolean isGone = link.state == NodeLink.State.OPEN
+                    ? link.lifetimeId != lifetimeId
+                    : link.problem != null && link.lastFailureMs >= nowMs - 2 * config.requestTimeoutMs();
+            if (!link.equals(except) && !isGone) {
+                mayRespond = true;
+                if (link.state == NodeLink.State.IDLE) {
+                    connect(link, nowMs);
+                    scheduler.checkNoLaterThan(nowMs + config.requestTimeoutMs());
+                }
+            }
+        }
+        return mayRespond;
     }
 
     /**
@@ -554,10 +627,7 @@ final class ConnectionManager {
 
     private void onDisconnected(NodeLink node, Transport.Closed kind, String reason) {
         boolean wasConnecting = node.state == NodeLink.State.CONNECTING;
-        node.stopProbe();
-        node.generation++;
-        node.state = NodeLink.State.IDLE;
-        node.link = null;
+        node.markDisconnected();
         node.lastFailureMs = transport.nowMs();
         node.problem = reason;
         node.problemKind = kind;

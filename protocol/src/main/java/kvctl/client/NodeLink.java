@@ -37,6 +37,9 @@ final class NodeLink {
     /** The protocol version that the node reported in the handshake. */
     int protocolVersion;
 
+    /** The lifetime id of the cluster that the node reported in the handshake, or 0 if it reported none. */
+    long lifetimeId;
+
     State state = State.IDLE;
     Transport.@Nullable Link link;
 
@@ -81,6 +84,14 @@ final class NodeLink {
         return state == State.CONNECTING && link.isResolving()
                 ? "has a host name that was not resolved in time"
                 : otherwise;
+    }
+
+    /** Forgets the connection, which has been closed, so that its late events are ignored. */
+    void markDisconnected() {
+        stopProbe();
+        generation++;
+        state = State.IDLE;
+        link = null;
     }
 
     void stopProbe() {

@@ -67,6 +67,9 @@ final class ScanMerger {
 
     private @Nullable Result stalest;
 
+    /** The lifetime id of the cluster that served the first page, or 0 if it is not known. */
+    private long lifetimeId;
+
     /** The position and the buffered rows of one or more shards. */
     private static final class Cursor {
         final ArrayDeque<Response.Row> rows = new ArrayDeque<>();
@@ -221,6 +224,7 @@ final class ScanMerger {
                 ? requestMergedPage(cursor, rows)
                 : client.admin().scanPageAsync(cursor.shardIds.get(0), prefix, cursor.from, rows);
         return response.handle((result, thrown) -> {
+            requireSameCluster(thrown == null);
             if (thrown != null) {
                 fallBackOrRethrow(cursor, rows, KvClient.failure(thrown));
             } else if (isMerged) {
@@ -230,6 +234,15 @@ final class ScanMerger {
             }
             return null;
         });
+    }
+
+    /** Keeps a scan from returning the rows of two clusters, of which one has replaced the other. */
+    private synchronized void requireSameCluster(boolean hasReceivedPage) {
+        long currentId = client.calls.dispatcher.lifetimeId();
+        if (lifetimeId != 0 && lifetimeId != currentId) {
+            throw ClientErrors.clusterReplacedError("The scan");
+        }
+        lifetimeId = hasReceivedPage ? currentId : lifetimeId;
     }
 
     private CompletableFuture<Result> requestMergedPage(Cursor cursor, int rows) {
@@ -357,6 +370,7 @@ final class ScanMerger {
         return client.admin()
                 .scanPageAsync(shardId, prefix, start, limit)
                 .handle((result, thrown) -> {
+                    requireSameCluster(thrown == null);
                     if (thrown != null) {
                         KvException failure = KvClient.failure(thrown);
                         if (limit != Request.Scan.COUNT || failure.code() != KvException.Code.BAD_REQUEST) {

@@ -1,7 +1,6 @@
 package kvctl.client;
 
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NoSuchElementException;
@@ -11,7 +10,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.UnaryOperator;
-import java.util.stream.Collectors;
+import kvctl.protocol.Internal;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.WatchTarget;
@@ -233,8 +232,9 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
 
     /**
      * Returns the resume position after the events received so far, from which a new watch on the same keys can
-     * continue. It consists of one version per watched shard, joined by dots. It remains available after the watch has
-     * failed or been closed.
+     * continue. For a key, it is a version. For a prefix, it consists of one version per watched shard and a number
+     * that identifies the cluster, joined by dots; a watch on any other cluster rejects it with {@code CONFLICT}. It
+     * remains available after the watch has failed or been closed.
      *
      * <p>The events of one transaction share a version. While an iterator has returned only some of them, the position
      * is before the transaction, so a resumed watch delivers the whole transaction again and skips nothing.
@@ -242,14 +242,23 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
      * @return the position, or null if the watch has not been {@linkplain #begun established}
      */
     public @Nullable String position() {
+        return formatPosition(cursor.target.scope() != KeyEvent.Scope.KEY);
+    }
+
+    /** Returns the {@link #position} in the form that identifies the cluster, also for a key. */
+    @Internal
+    public @Nullable String qualifiedPosition() {
+        return formatPosition(true);
+    }
+
+    private @Nullable String formatPosition(boolean identifiesCluster) {
         synchronized (cursor) {
             if (!cursor.isEstablished()) {
                 return null;
             }
             boolean isBatchUnread = reader == null || readerPeeks || !reader.isResultReceived();
-            return Arrays.stream(cursor.readVersions(isBatchUnread ? batch : null))
-                    .mapToObj(Long::toString)
-                    .collect(Collectors.joining("."));
+            long[] versions = cursor.readVersions(isBatchUnread ? batch : null);
+            return new WatchPosition(versions, identifiesCluster ? cursor.lifetimeId() : 0).toString();
         }
     }
 

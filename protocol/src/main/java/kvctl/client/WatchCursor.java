@@ -66,6 +66,9 @@ final class WatchCursor {
     /** The versions up to which events have been received. An attached shard may be further, as its feed says. */
     private long[] versions = {};
 
+    /** The lifetime id of the cluster that the versions belong to, or 0 if it is not known. */
+    private long lifetimeId;
+
     private State[] states = {};
 
     /** The shards whose streams are known to include this watch's target. */
@@ -110,35 +113,18 @@ final class WatchCursor {
                 : Shards.forPrefix(target.bytes(), allFeeds.size());
         List<ShardFeed> watched = onlyShardId < 0 ? allFeeds : List.of(allFeeds.get(onlyShardId));
         try {
-            versions = parsePosition(startPosition, watched.size());
+            WatchPosition start = WatchPosition.parse(startPosition, watched.size());
+            versions = start.versions;
+            lifetimeId = start.lifetimeId;
             feeds = watched;
             states = new State[feeds.size()];
             Arrays.fill(states, State.DETACHED);
+            starting.clear();
             starting.set(0, feeds.size());
         } catch (KvException invalid) {
             terminate(invalid);
         }
         return !isTerminated();
-    }
-
-    private static long[] parsePosition(@Nullable String position, int shards) {
-        long[] versions = new long[shards];
-        if (position == null || position.equals("0")) {
-            Arrays.fill(versions, position == null ? Request.Watch.NOW : 0);
-            return versions;
-        }
-        String[] parts = position.split("\\.", -1);
-        if (parts.length != shards || !Arrays.stream(parts).allMatch(part -> part.matches("\\d{1,18}"))) {
-            String expected = shards == 1
-                    ? "the version to start after, such as 17"
-                    : "a version for each of its " + shards
-                            + " shards, joined by dots, as reported by an earlier watch";
-            throw KvException.notAppliedError(
-                    KvException.Code.BAD_REQUEST,
-                    "'" + position + "' is not a valid position for this watch: give " + expected + ".");
-        }
-        Arrays.setAll(versions, shardIndex -> Long.parseLong(parts[shardIndex]));
-        return versions;
     }
 
     synchronized List<ShardFeed> feeds() {
@@ -163,6 +149,11 @@ final class WatchCursor {
             require(states[i] != State.ATTACHED || mayBeAttached, "an attached watch is open and has a live feed");
             require((states[i] == State.POSTPONED) == postponed.contains(feeds.get(i)), "a postponed shard is queued");
         }
+    }
+
+    /** Returns whether a shard has responded to the watch, so that the watch cannot start again in another cluster. */
+    synchronized boolean hasHeardFromShard() {
+        return !registered.isEmpty() || starting.cardinality() < feeds.size() || !buffer.isEmpty();
     }
 
     boolean isEstablished() {
@@ -266,7 +257,18 @@ final class WatchCursor {
 
     private void onShardResponded(int index) {
         unavailable.clear(index);
-        starting.clear(index);
+        if (!established.isDone()) {
+            // The position is checked only now, because the client may have reached a new cluster with this request.
+            long currentId = calls.dispatcher.lifetimeId();
+            if (lifetimeId != 0 && lifetimeId != currentId) {
+                terminate(ClientErrors.clusterReplacedError("The position"));
+                return;
+            }
+            lifetimeId = currentId;
+        }
+        if (!isTerminated()) {
+            starting.clear(index);
+        }
         if (starting.isEmpty()) {
             established.complete(null);
             onChange.run();
@@ -367,6 +369,10 @@ final class WatchCursor {
             moveBefore(read, unread.shardId, unread.events.get(0));
         }
         return read;
+    }
+
+    synchronized long lifetimeId() {
+        return lifetimeId;
     }
 
     private void moveBefore(long[] position, int shardId, KeyEvent event) {

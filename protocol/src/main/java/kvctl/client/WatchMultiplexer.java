@@ -194,10 +194,32 @@ final class WatchMultiplexer implements CallDispatcher.Extension {
 
     @Override
     public void onClosed(KvException failure) {
-        List<WatchCursor> all = new ArrayList<>(awaitingMap);
-        subscriptions.values().forEach(subscription -> all.addAll(subscription.cursors));
+        List<WatchCursor> all = allCursors();
         all.removeIf(cursor -> !dispatcher.isClosed() && !cursor.calls.isViewClosed());
         failAndRemove(all, failure);
+    }
+
+    /** Fails the watches that have a version of the old cluster, and passes the others to the next multiplexer. */
+    @Override
+    public void onClusterReplaced() {
+        for (WatchCursor cursor : allCursors()) {
+            if (!cursor.hasHeardFromShard() && execute(cursor.calls, next -> next.add(cursor))) {
+                remove(cursor);
+            } else {
+                failAndRemove(List.of(cursor), ClientErrors.clusterReplacedError("The watch"));
+            }
+        }
+    }
+
+    /** Returns whether the multiplexer still serves the client, so that responses to its requests matter. */
+    boolean isCurrent() {
+        return equals(dispatcher.extension);
+    }
+
+    private List<WatchCursor> allCursors() {
+        List<WatchCursor> all = new ArrayList<>(awaitingMap);
+        subscriptions.values().forEach(subscription -> all.addAll(subscription.cursors));
+        return all;
     }
 
     private void failAndRemove(List<WatchCursor> cursors, KvException failure) {
@@ -329,7 +351,7 @@ final class WatchMultiplexer implements CallDispatcher.Extension {
         dispatcher.submitInternal(
                 builder,
                 (result, thrown) -> transport.execute(() -> {
-                    if (!dispatcher.isClosed()) {
+                    if (!dispatcher.isClosed() && isCurrent()) {
                         onComplete.accept(result, thrown == null ? null : ClientErrors.unwrapKvException(thrown));
                     }
                 }));

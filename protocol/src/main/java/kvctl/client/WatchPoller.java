@@ -99,7 +99,10 @@ final class WatchPoller {
     }
 
     private void whenComplete(CompletableFuture<Result> call, BiConsumer<Result, @Nullable KvException> handler) {
-        call.whenComplete((result, thrown) -> transport.execute(
-                () -> handler.accept(result, thrown == null ? null : ClientErrors.unwrapKvException(thrown))));
+        call.whenComplete((result, thrown) -> transport.execute(() -> {
+            if (multiplexer.isCurrent()) {
+                handler.accept(result, thrown == null ? null : ClientErrors.unwrapKvException(thrown));
+            }
+        }));
     }
 }

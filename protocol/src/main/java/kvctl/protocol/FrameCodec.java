@@ -40,6 +40,11 @@ public final class FrameCodec {
     private static final int MAP = 1;
     private static final int MAP_WITH_ZONES = 2;
 
+    // The first byte of a hello reply.
+    private static final int REFUSED = 0;
+    private static final int ACCEPTED = 1;
+    private static final int ACCEPTED_WITH_LIFETIME_ID = 2;
+
     private FrameCodec() {}
 
     /**
@@ -241,13 +246,14 @@ public final class FrameCodec {
 
     private static void writeHelloReply(BytesWriter out, HelloReply reply) {
         if (reply instanceof HelloReply.Refused refused) {
-            out.bool(false);
+            out.u8(REFUSED);
             out.u8(refused.code().ordinal());
             out.string(refused.message());
             return;
         }
         HelloReply.Accepted accepted = (HelloReply.Accepted) reply;
-        out.bool(true);
+        boolean hasLifetimeId = accepted.version() >= Hello.LIFETIME_VERSION && accepted.lifetimeId() != 0;
+        out.u8(hasLifetimeId ? ACCEPTED_WITH_LIFETIME_ID : ACCEPTED);
         out.varint(accepted.version());
         out.string(accepted.clusterId());
         out.varint(accepted.nodeId());
@@ -257,15 +263,34 @@ public final class FrameCodec {
         if (accepted.map() != null) {
             ShardMapCodec.writeWithZones(out, accepted.map());
         }
+        if (hasLifetimeId) {
+            out.varint(accepted.lifetimeId());
+        }
     }
 
     private static HelloReply readHelloReply(BytesReader in) throws ProtocolException {
-        if (!in.bool()) {
+        int kind = in.varint(ACCEPTED_WITH_LIFETIME_ID);
+        if (kind == REFUSED) {
             HelloReply.Code[] codes = HelloReply.Code.values();
             return new HelloReply.Refused(codes[in.varint(codes.length - 1)], in.string());
         }
+        int version = in.varintAsInt();
         return new HelloReply.Accepted(
-                in.varintAsInt(), in.string(), in.varintAsInt(), in.string(), in.varint(), readOptionalMap(in));
+                version,
+                in.string(),
+                in.varintAsInt(),
+                in.string(),
+                in.varint(),
+                readOptionalMap(in),
+                kind == ACCEPTED ? 0 : readLifetimeId(in, version));
+    }
+
+    private static long readLifetimeId(BytesReader in, int version) throws ProtocolException {
+        long lifetimeId = in.varint();
+        if (lifetimeId == 0 || version < Hello.LIFETIME_VERSION) {
+            throw new ProtocolException("invalid lifetime id in a hello reply");
+        }
+        return lifetimeId;
     }
 
     private static @Nullable ShardMap readOptionalMap(BytesReader in) throws ProtocolException {

@@ -35,7 +35,7 @@ public record Hello(
         String layout)
         implements Frame {
     /** The newest protocol version that this build supports. */
-    public static final int VERSION = 11;
+    public static final int VERSION = 12;
 
     /** The first protocol version that supports group membership changes and the log entries that record them. */
     public static final int CHANGES_MEMBERS = 2;
@@ -84,6 +84,10 @@ public record Hello(
 
     /** The first protocol version with zones, and with the reports on which automatic placement relies. */
     public static final int PLACEMENT_VERSION = 11;
+
+    /** The first protocol version in which a node reports the lifetime id of its cluster in the handshake. */
+    @Internal
+    public static final int LIFETIME_VERSION = 12;
 
     /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;

@@ -13,6 +13,8 @@ public sealed interface HelloReply extends Frame {
      *     it only if it was readmitted with a new data directory, so that it learns that the cluster is already
      *     bootstrapped. It is null for other peers, and for clients if the responding node has not joined the cluster
      *     yet
+     * @param lifetimeId internal: a random number that tells the cluster from an earlier or later one with the same
+     *     name. It is 0 if the node does not know it yet, or if an older release created the cluster
      */
     record Accepted(
             int version,
@@ -20,7 +22,15 @@ public sealed interface HelloReply extends Frame {
             int nodeId,
             String name,
             long incarnation,
-            @Nullable ShardMap map) implements HelloReply {}
+            @Nullable ShardMap map,
+            @Internal long lifetimeId)
+            implements HelloReply {
+        /** Creates a response without a lifetime id. */
+        public Accepted(
+                int version, String clusterId, int nodeId, String name, long incarnation, @Nullable ShardMap map) {
+            this(version, clusterId, nodeId, name, incarnation, map, 0);
+        }
+    }
 
     /** The response to a rejected handshake. {@code message} is a single human-readable line. */
     record Refused(Code code, String message) implements HelloReply {}

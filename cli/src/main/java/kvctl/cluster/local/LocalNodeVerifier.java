@@ -11,7 +11,7 @@ import kvctl.storage.wal.FileMetadataStore;
 /**
  * Recognizes the nodes of a local cluster. A name and a port do not identify a node, because another user's cluster may
  * have both while this one is stopped. The incarnation of the node's data directory does, and every release reports it
- * in its handshake (HAZARDS R19).
+ * in its handshake (HAZARDS T7).
  */
 @Internal
 public final class LocalNodeVerifier implements NodeVerifier {
@@ -29,8 +29,7 @@ public final class LocalNodeVerifier implements NodeVerifier {
                         endpoints.nodes().stream().map(Endpoints.Node::address).toList())
                 .clusterId(endpoints.clusterId())
                 .nodeVerifier(new LocalNodeVerifier(dir))
-                .credentials(dir.credentials(endpoints))
-                .logging(false);
+                .credentials(dir.credentials(endpoints));
     }
 
     @Override

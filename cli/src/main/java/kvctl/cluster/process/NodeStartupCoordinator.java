@@ -276,6 +276,7 @@ public final class NodeStartupCoordinator {
         try (KvClient client = LocalNodeVerifier.clientBuilder(dir)
                 .name("kvctl start")
                 .giveUpWhenAllRefuse(true)
+                .logging(false)
                 .build()) {
             for (int nodeId : reportedIds.keySet()) {
                 Response response =

@@ -2,12 +2,12 @@ package kvctl.cluster.view;
 
 import java.io.DataInputStream;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.util.Arrays;
 import kvctl.client.Credentials;
 import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.LocalNodeVerifier;
 import kvctl.net.HostResolver;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
@@ -51,36 +51,48 @@ public final class StatusProbe {
      */
     public static Result fetchStatus(Hello hello, Credentials credentials, Endpoints.Node node, int timeoutMs)
             throws IOException {
-        return BlockingConnectionRace.run(
-                HostResolver.SYSTEM,
-                node.host(),
-                timeoutMs,
-                (socket, address) -> fetchStatusAt(socket, address, hello, credentials, node, timeoutMs));
+        return fetchStatus(hello, credentials, node, timeoutMs, null);
     }
 
-    private static Result fetchStatusAt(
-            Socket tcpSocket,
-            InetAddress address,
+    static Result fetchStatus(
             Hello hello,
             Credentials credentials,
             Endpoints.Node node,
-            int timeoutMs)
+            int timeoutMs,
+            @Nullable LocalNodeVerifier verifier)
+            throws IOException {
+        return BlockingConnectionRace.run(HostResolver.SYSTEM, node.host(), timeoutMs, (socket, address) -> {
+            socket.setTcpNoDelay(true);
+            socket.setSoTimeout(timeoutMs);
+            socket.connect(new InetSocketAddress(address, node.port()), timeoutMs);
+            Hello withToken = hello.withToken(credentials.tokenFor(address.getHostAddress(), node.port()));
+            return fetchStatusOver(socket, withToken, credentials, node, timeoutMs, verifier);
+        });
+    }
+
+    private static Result fetchStatusOver(
+            Socket tcpSocket,
+            Hello hello,
+            Credentials credentials,
+            Endpoints.Node node,
+            int timeoutMs,
+            @Nullable LocalNodeVerifier verifier)
             throws IOException {
         try {
-            tcpSocket.setTcpNoDelay(true);
-            tcpSocket.setSoTimeout(timeoutMs);
-            tcpSocket.connect(new InetSocketAddress(address, node.port()), timeoutMs);
             Tls tls = credentials.open();
             Socket socket = tls == null ? tcpSocket : tls.over(tcpSocket, node.host(), node.port());
             DataInputStream in =
                     new DataInputStream(new java.io.BufferedInputStream(socket.getInputStream(), BUFFER_BYTES));
-            send(socket, hello.withToken(credentials.tokenFor(address.getHostAddress(), node.port())));
+            send(socket, hello);
             Frame reply = receive(in);
             if (reply instanceof HelloReply.Refused refused) {
                 throw new IOException(node.name() + " at " + node.address() + " refused: " + refused.message());
             }
             if (!(reply instanceof HelloReply.Accepted accepted)) {
                 throw new IOException(node.name() + " at " + node.address() + " did not respond to the handshake.");
+            }
+            if (verifier != null && !verifier.isOwnNode(node, accepted.incarnation())) {
+                throw new IOException(node.address() + " belongs to another cluster with the same name.");
             }
             send(socket, new Frame.Ask(1, timeoutMs, new Request.GetStatus()));
             if (receive(in) instanceof Frame.Answer answer

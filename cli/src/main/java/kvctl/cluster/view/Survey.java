@@ -69,14 +69,11 @@ public record Survey(
             List<Future<StatusProbe.Result>> futures = new ArrayList<>();
             for (Endpoints.Node node : nodes) {
                 futures.add(executor.submit(() -> StatusProbe.fetchStatus(
-                        hello, credentials, node, (int) Math.min(timeoutMs, Integer.MAX_VALUE))));
+                        hello, credentials, node, (int) Math.min(timeoutMs, Integer.MAX_VALUE), verifier)));
             }
             for (int i = 0; i < nodes.size(); i++) {
                 StatusProbe.Result result = awaitNodeStatus(futures.get(i));
-                if (result != null
-                        && (verifier == null
-                                || verifier.isOwnNode(
-                                        nodes.get(i), result.status().incarnation()))) {
+                if (result != null) {
                     answers.put(nodes.get(i).name(), result.status());
                     boolean newer =
                             map == null || result.map() != null && result.map().revision() > map.revision();

@@ -140,6 +140,11 @@ public final class AccessPolicy {
         return isKeyRead(request) || isStatusRequest(request) ? Role.READ : Role.ADMIN;
     }
 
+    /** Returns whether a request reads, watches or writes keys. */
+    public static boolean accessesKeys(Request request) {
+        return request instanceof Request.ReadAs || isKeyRead(request) || isDataRequest(request);
+    }
+
     /** Includes a transaction without writes, because every transaction is a log entry. */
     private static boolean isDataRequest(Request request) {
         return request instanceof Request.Write

@@ -20,9 +20,20 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The incarnations are stored in a small file with one line {@code nodeId incarnation xCRC32C} per peer, which is
  * written before any messages are exchanged with that peer. A corrupt line is skipped, and its peer is treated as new.
- * This class is thread-safe.
+ *
+ * <p>The line of the unused node id 0 holds the cluster's lifetime id, which older releases thus preserve. The id tells
+ * the cluster from an earlier or later one with the same name and addresses. The initial nodes derive it from the
+ * incarnation of node 1 when they bootstrap the cluster, and other nodes learn it from a handshake. A cluster that an
+ * older release bootstrapped has none, so that its watch positions stay valid during an upgrade and after a rollback.
+ *
+ * <p>This class is thread-safe.
  */
 public final class KnownPeers {
+    private static final int LIFETIME_KEY = 0;
+
+    /** Lifetime ids have ten digits, by which a client recognizes them in a position. */
+    private static final long MIN_LIFETIME_ID = 1_000_000_000L;
+
     private final @Nullable Path file;
     private final TreeMap<Integer, Long> incarnations = new TreeMap<>();
 
@@ -38,6 +49,8 @@ public final class KnownPeers {
     private volatile boolean notAdmitted;
 
     private boolean acceptsNewIncarnations;
+
+    private volatile long lifetimeId;
 
     /** Creates an instance that keeps the peers' incarnations (data directory identities) only in memory. */
     public KnownPeers() {
@@ -68,6 +81,7 @@ public final class KnownPeers {
         if (!content.equals(formatFile(known.incarnations))) {
             known.writeFile(known.incarnations);
         }
+        known.lifetimeId = known.incarnations.getOrDefault(LIFETIME_KEY, 0L);
         return known;
     }
 
@@ -114,6 +128,9 @@ public final class KnownPeers {
         names = newNames;
         replaced = newReplaced;
         notAdmitted = isNotAdmitted;
+        if (hasNoState) {
+            forgetStoredLifetimeId();
+        }
         acceptsNewIncarnations = hasNoState;
         if (!incarnations.entrySet().containsAll(replaced.entrySet())) {
             TreeMap<Integer, Long> next = new TreeMap<>(incarnations);
@@ -174,6 +191,41 @@ public final class KnownPeers {
         next.put(nodeId, incarnation);
         storeIncarnations(next);
         return true;
+    }
+
+    /** Returns the lifetime id of the cluster, or 0 if this node knows none. */
+    public long lifetimeId() {
+        return lifetimeId;
+    }
+
+    /** Derives the lifetime id of the cluster that this node is bootstrapping, unless a peer has already reported it. */
+    public synchronized void createLifetimeId(int localNodeId, long localIncarnation) {
+        forgetStoredLifetimeId();
+        Long first = localNodeId == 1 ? Long.valueOf(localIncarnation) : incarnations.get(1);
+        if (lifetimeId == 0 && first != null) {
+            adoptLifetimeId(MIN_LIFETIME_ID + Math.floorMod(first, 9 * MIN_LIFETIME_ID));
+        }
+    }
+
+    /** Forgets the id in the file of a node that has started without data, as with {@code storage: memory}. */
+    private void forgetStoredLifetimeId() {
+        if (!acceptsNewIncarnations) {
+            incarnations.remove(LIFETIME_KEY);
+            lifetimeId = 0;
+        }
+    }
+
+    /**
+     * Records the lifetime id that a peer has reported. Nodes derive different ids only if node 1 loses its disk in the
+     * middle of the bootstrap, and they then agree on the lowest.
+     */
+    synchronized void adoptLifetimeId(long reported) {
+        if (reported != 0 && (lifetimeId == 0 || reported < lifetimeId)) {
+            TreeMap<Integer, Long> next = new TreeMap<>(incarnations);
+            next.put(LIFETIME_KEY, reported);
+            storeIncarnations(next);
+            lifetimeId = reported;
+        }
     }
 
     private void storeIncarnations(TreeMap<Integer, Long> next) {

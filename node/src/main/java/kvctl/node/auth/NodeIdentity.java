@@ -174,7 +174,8 @@ public record NodeIdentity(
                 node.id(),
                 node.name(),
                 incarnation,
-                includesMap ? ShardMapCodec.adaptToVersion(map, version) : null);
+                includesMap ? ShardMapCodec.adaptToVersion(map, version) : null,
+                knownPeers.lifetimeId());
     }
 
     /**
@@ -191,9 +192,11 @@ public record NodeIdentity(
                 && accepted.name().equals(expected.name())
                 && accepted.version() >= topology.placement().minProtocolVersion()
                 && accepted.version() <= Hello.VERSION) {
-            return knownPeers.verifyOrRecordIncarnation(expected.id(), accepted.incarnation())
-                    ? null
-                    : peerLostDiskMessage(expected.name());
+            if (!knownPeers.verifyOrRecordIncarnation(expected.id(), accepted.incarnation())) {
+                return peerLostDiskMessage(expected.name());
+            }
+            knownPeers.adoptLifetimeId(accepted.lifetimeId());
+            return null;
         }
         return "%s is the address of node %d '%s' of cluster '%s', with protocol version %d"
                 .formatted(

@@ -88,6 +88,9 @@ public final class NodeCore {
             return true;
         }
 
+        /** Notifies the transport that this node has bootstrapped a new cluster, and is about to serve it. */
+        default void onClusterBootstrapped() {}
+
         /**
          * Notifies the transport that the set of nodes or their disk incarnations have changed.
          *
@@ -181,7 +184,7 @@ public final class NodeCore {
         this.router = new RequestRouter(groups, views);
         this.placement = new PlacementAgent(groups, dependencies, nowMs);
         router.setNowMs(nowMs);
-        replicaManager.tryMarkClusterBootstrapped(mapCache.shardMap(), transport::hasHandshakedWith);
+        tryBootstrapCluster();
         reconcileWithShardMap(nowMs);
         syncMapFromController(nowMs);
     }
@@ -352,8 +355,7 @@ public final class NodeCore {
     public void finishIteration(long nowMs) {
         router.setNowMs(nowMs);
         raft.finishIteration(nowMs);
-        if (!replicaManager.isNodeAdmitted()
-                && replicaManager.tryMarkClusterBootstrapped(mapCache.shardMap(), transport::hasHandshakedWith)) {
+        if (!replicaManager.isNodeAdmitted() && tryBootstrapCluster()) {
             reconcileWithShardMap(nowMs);
         }
         syncMapFromController(nowMs);
@@ -366,6 +368,14 @@ public final class NodeCore {
         migrator.tick(nowMs);
         membership.tick(nowMs);
         recordMemoryUse();
+    }
+
+    private boolean tryBootstrapCluster() {
+        boolean isNew = replicaManager.tryMarkClusterBootstrapped(mapCache.shardMap(), transport::hasHandshakedWith);
+        if (isNew) {
+            transport.onClusterBootstrapped();
+        }
+        return isNew;
     }
 
     private void recordMemoryUse() {

@@ -31,6 +31,9 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
     /** Accessed only on the event loop. */
     private boolean closed;
 
+    /** Accessed only on the event loop. */
+    private long reportedLifetimeId;
+
     /** The responses of the current iteration. Accessed only by the main loop. */
     private List<BufferedResponse> responses = new ArrayList<>();
 
@@ -48,7 +51,9 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
         this.maxResponseBytes = maxResponseBytes;
         transport.execute(() -> {
             if (!closed) {
-                listener.opened((HelloReply.Accepted) server.createHelloReply(hello.get()));
+                HelloReply.Accepted reply = server.createHelloReply(hello.get());
+                reportedLifetimeId = reply.lifetimeId();
+                listener.opened(reply);
             }
         });
     }
@@ -56,11 +61,22 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
     @Override
     public boolean send(Frame.Ask frame) {
         Request request = frame.request();
+        if (server.requiresNewHandshake(reportedLifetimeId, request)) {
+            transport.execute(this::disconnect);
+            return false;
+        }
         long deadlineMs = MonotonicClock.nowMs() + frame.timeLeftMs();
         int bytes = FramePools.FRAME_OVERHEAD_BYTES + request.payloadBytes();
         PendingRequest pending = new PendingRequest(
                 this, frame.correlationId(), request, deadlineMs, MemoryReservation.unpooled(bytes), System.nanoTime());
         return server.inbox().offer(pending);
+    }
+
+    private void disconnect() {
+        if (!closed) {
+            closed = true;
+            listener.closed(Transport.Closed.LOST, "has just joined its cluster");
+        }
     }
 
     @Override

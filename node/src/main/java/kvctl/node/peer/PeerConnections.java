@@ -121,6 +121,11 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     }
 
     @Override
+    public void onClusterBootstrapped() {
+        self.knownPeers().createLifetimeId(self.nodeId(), self.incarnation());
+    }
+
+    @Override
     public void updatePeers(List<ShardMap.Node> nodes, SortedMap<Integer, Long> incarnations, boolean isNotAdmitted) {
         Map<Integer, String> names = new TreeMap<>();
         nodes.forEach(node -> names.put(node.nodeId(), node.name()));

@@ -46,6 +46,9 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     private static final String TOO_MANY_REQUESTS_MESSAGE =
             "More than " + MAX_IN_FLIGHT + " requests are waiting on this connection.";
 
+    /** Stands for the lifetime id of a client that was sent none, because it is of an older release. */
+    private static final long NOT_REPORTED = -1;
+
     private final Server server;
     private final AtomicInteger inFlight = new AtomicInteger();
     private final OutboundQueue out;
@@ -57,6 +60,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     private long lastReadMs;
     private FrameDecoder decoder;
     private boolean ignored;
+    private long reportedLifetimeId = NOT_REPORTED;
 
     /** Null for a client, and for a peer of a release without heartbeats. */
     private @Nullable HeartbeatResponder heartbeats;
@@ -150,7 +154,9 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         if (!server.faults().isLinkCutTo(nodeIdForLinkFaults(remoteHello))) {
             // Skip the hello reply if an injected fault blocks traffic to the peer. The peer knows of the fault and
             // does not wait for the reply.
-            ctx.writeAndFlush(server.createHelloReply(remoteHello));
+            HelloReply.Accepted reply = server.createHelloReply(remoteHello);
+            reportedLifetimeId = reply.version() >= Hello.LIFETIME_VERSION ? reply.lifetimeId() : NOT_REPORTED;
+            ctx.writeAndFlush(reply);
         }
         if (remoteHello.role() == Hello.Role.PEER) {
             if (remoteHello.maxVersion() >= PeerHeartbeats.MIN_PROTOCOL_VERSION) {
@@ -199,6 +205,13 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
                     : "The token is read-only, and " + server.nodeName() + " requires the data token for this.";
             respondFromEventLoop(
                     requestFrame.correlationId(), new Response.Refused(Response.Code.FORBIDDEN, message, 0));
+            return;
+        }
+        if (reportedLifetimeId != NOT_REPORTED
+                && server.requiresNewHandshake(reportedLifetimeId, requestFrame.request())) {
+            rejectAsBusy(requestFrame.correlationId(), server.nodeName() + " has just joined its cluster.");
+            // The other requests that have already arrived get their rejections first.
+            channel.eventLoop().execute(channel::close);
             return;
         }
         if (requestFrame.request() instanceof Request.OfFaults faultRequest) {

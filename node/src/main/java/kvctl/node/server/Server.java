@@ -56,6 +56,7 @@ import kvctl.node.net.UnauthenticatedConnections;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
+import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
 import kvctl.storage.common.OpenFileLimit;
 import org.jspecify.annotations.Nullable;
@@ -477,8 +478,16 @@ public final class Server {
         return peerEventLoop;
     }
 
-    public HelloReply createHelloReply(Hello hello) {
+    public HelloReply.Accepted createHelloReply(Hello hello) {
         return self.createHelloReply(hello, shardMap.get());
+    }
+
+    /**
+     * Returns whether a client must connect again before it makes this request. A client that connected before the node
+     * knew the cluster's lifetime id could otherwise mistake the versions of this cluster for those of another.
+     */
+    public boolean requiresNewHandshake(long reportedLifetimeId, Request request) {
+        return reportedLifetimeId != self.knownPeers().lifetimeId() && AccessPolicy.accessesKeys(request);
     }
 
     /**

@@ -155,7 +155,7 @@ paths:
           content:
             text/event-stream: { schema: { type: string } }
         '410':
-          description: The events after the position have been discarded. Read the keys again.
+          description: The events after the position have been discarded, or it is from another cluster. Read the keys again.
           content:
             application/json: { schema: { $ref: '#/components/schemas/Failure' } }
             text/plain: { schema: { type: string } }

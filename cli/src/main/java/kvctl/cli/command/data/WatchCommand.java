@@ -116,10 +116,10 @@ public final class WatchCommand implements Callable<Integer> {
                     rows.writeTrailingField("position", watch.position());
                     rows.close();
                 }
-                shell.printInfo(
-                        "To resume from here: " + shell.suggestedCommandPrefix() + " watch --from " + watch.position()
-                                + (isPrefix ? " --prefix" : "") + (key.startsWith("-") ? " -- " : " ")
-                                + KeyTextCodec.quoteForCommand(watched));
+                shell.printInfo("To resume from here: " + shell.suggestedCommandPrefix() + " watch --from "
+                        + watch.qualifiedPosition()
+                        + (isPrefix ? " --prefix" : "") + (key.startsWith("-") ? " -- " : " ")
+                        + KeyTextCodec.quoteForCommand(watched));
                 if (!reachedCount && !stop.isStopRequested()) {
                     requireWatchedShardsAvailable(connection, scope, watched);
                 }

@@ -57,6 +57,7 @@ final class RollingRestart implements AutoCloseable {
         this.client = LocalNodeVerifier.clientBuilder(starter.dir())
                 .name("kvctl restart")
                 .giveUpWhenAllRefuse(true)
+                .logging(false)
                 .build();
     }
 

@@ -518,13 +518,14 @@ public final class ClusterConnection implements AutoCloseable {
         stale = code == KvException.Code.WRONG_CLUSTER
                 || code == KvException.Code.FORBIDDEN
                 || code == KvException.Code.UNREACHABLE;
-        if (code == KvException.Code.UNREACHABLE && target.isDown()) {
+        boolean isOtherCluster = code == KvException.Code.WRONG_CLUSTER;
+        if ((code == KvException.Code.UNREACHABLE || isOtherCluster) && target.isDown()) {
             UserException none =
                     ClusterDir.noneRuns(KvctlHome.locate(shell.console().env()), target.name(), error);
-            String warnings = recentProgramWarnings();
-            return warnings.isEmpty()
+            String details = isOtherCluster ? error.getMessage() : recentProgramWarnings();
+            return details.isEmpty()
                     ? none
-                    : new UserException(none.code(), none.getMessage() + "\n" + warnings, none.hint(), error);
+                    : new UserException(none.code(), none.getMessage() + "\n" + details, none.hint(), error);
         }
         String warnings = code == KvException.Code.BAD_REQUEST ? "" : recentProgramWarnings();
         KvException withWarnings = warnings.isEmpty() ? error : error.because(warnings);
