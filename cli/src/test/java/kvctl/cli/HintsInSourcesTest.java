@@ -9,7 +9,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import kvctl.cli.SuggestedCommandValidator.Place;
-import kvctl.cli.core.shell.ClientHints;
 import kvctl.cli.core.syntax.ReplHints;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -43,8 +42,7 @@ final class HintsInSourcesTest {
         int commands = 0;
         for (Map.Entry<String, String> template : templates.entrySet()) {
             List<String> found = new ArrayList<>();
-            for (String line :
-                    adaptIfFromClient(template.getKey(), template.getValue()).split("\n|%n", -1)) {
+            for (String line : template.getKey().split("\n|%n", -1)) {
                 if (!NOT_HINTS.contains(line)
                         && !HELP_TEXT.matcher(line).matches()
                         && !REGEX.matcher(line).matches()) {
@@ -55,10 +53,6 @@ final class HintsInSourcesTest {
         }
         assertThat(problems).isEmpty();
         assertThat(commands).isGreaterThan(250);
-    }
-
-    private static String adaptIfFromClient(String template, String fileName) {
-        return fileName.equals("ClientErrors.java") ? ClientHints.adapt(template, option -> true) : template;
     }
 
     /** Checks the commands in a line for the shell and as the REPL rewrites them, and returns their number. */

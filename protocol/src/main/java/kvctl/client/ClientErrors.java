@@ -10,6 +10,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.StringJoiner;
 import java.util.concurrent.CompletionException;
+import kvctl.protocol.ErrorHint;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
@@ -69,7 +70,7 @@ final class ClientErrors {
 
     private static String credentialsHint(String problem) {
         return problem.contains(Tls.EXPIRED)
-                ? "renew the nodes' certificates with kvctl cluster certs --days 365, and restart the nodes with --at-once"
+                ? "renew the nodes' certificates with kvctl cluster certs -f FILE --days 365, and restart the nodes with --at-once"
                 : "the user who started the cluster has its token and certificates: --token-file FILE, --tls DIR";
     }
 
@@ -100,7 +101,7 @@ final class ClientErrors {
         String detail = call.outcome.hasCallerRequestId()
                 ? " can't be retried, because the nodes no longer know its request id; it may have been" + " applied."
                 : " was sent again after its session had expired; it may have been applied.";
-        return unknownOutcomeError(describeCall(call) + detail, commandToCheckWriteOutcome(call), null);
+        return uncheckedWriteError(call, describeCall(call) + detail, null);
     }
 
     static KvException clientClosedError(Call call) {
@@ -204,12 +205,16 @@ final class ClientErrors {
         // The rejection is prefixed with the node's name. Remove the duplicate if the node's own message also starts
         // with that name.
         String rejection = stripFinalPeriod(call.lastRejection).replaceFirst("^(\\S+): \\1 ", "$1 ");
+        ErrorHint hint = call.isPinnedToNode()
+                ? new ErrorHint(
+                        ErrorHint.Kind.ASK_OTHER_NODE, null, List.of("another node may respond: leave out --from"))
+                : new ErrorHint(
+                        ErrorHint.Kind.ALLOW_OLDER_DATA,
+                        null,
+                        List.of("allow older data with --read stale:TIME, or leave out --read"));
         return KvException.notAppliedError(
-                errorCodeOf(call.lastRejectionCode),
-                prefix + rejection + ". " + formatWaitTime(call, nowMs),
-                call.isPinnedToNode()
-                        ? "another node may respond: leave out --from"
-                        : "allow older data with --read stale:TIME, or leave out --read");
+                        errorCodeOf(call.lastRejectionCode), prefix + rejection + ". " + formatWaitTime(call, nowMs))
+                .withHint(hint);
     }
 
     /**
@@ -270,18 +275,20 @@ final class ClientErrors {
             throw new IllegalStateException("in-doubt write has no tag");
         }
         if (call.targetsExternalProgram) {
-            return unknownOutcomeError(message + ".", commandToCheckWriteOutcome(call), null);
+            return uncheckedWriteError(call, message + ".", null);
         }
         RequestId id = RequestId.fromProtocolTag(call.tag);
-        return unknownOutcomeError(
-                message + " (request " + id + ").",
-                "repeat with --request-id " + id + " (it takes effect at most once), or check: "
-                        + commandToCheckWriteOutcome(call),
-                id);
+        return uncheckedWriteError(call, message + " (request " + id + ").", id);
     }
 
-    private static String commandToCheckWriteOutcome(Call call) {
-        return call.key == null ? "kvctl shards" : "kvctl get " + formatKey(call.key);
+    private static KvException uncheckedWriteError(Call call, String message, @Nullable RequestId id) {
+        String key = call.key == null ? null : formatKey(call.key);
+        String check = key == null ? "kvctl shards" : "kvctl get " + key;
+        String text = id == null
+                ? check
+                : "repeat with --request-id " + id + " (it takes effect at most once), or check: " + check;
+        return unknownOutcomeError(message, null, id)
+                .withHint(new ErrorHint(ErrorHint.Kind.CHECK_WRITE, key, List.of(text)));
     }
 
     private static KvException bootstrapError(Call call, ConnectionManager connections, long nowMs) {

@@ -1,6 +1,8 @@
 package kvctl.client;
 
 import java.util.Optional;
+import kvctl.protocol.ErrorHint;
+import kvctl.protocol.Internal;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -73,15 +75,27 @@ public final class KvException extends RuntimeException {
 
     private final Code code;
     private final Outcome outcome;
-    private final @Nullable String hint;
+    private final ErrorHint hint;
     private final @Nullable RequestId requestId;
+    private final String explanation;
 
     KvException(Code code, Outcome outcome, String message, @Nullable String hint, @Nullable RequestId requestId) {
+        this(code, outcome, message, ErrorHint.of(hint), requestId, message);
+    }
+
+    private KvException(
+            Code code,
+            Outcome outcome,
+            String message,
+            ErrorHint hint,
+            @Nullable RequestId requestId,
+            String explanation) {
         super(message);
         this.code = code;
         this.outcome = outcome;
         this.hint = hint;
         this.requestId = requestId;
+        this.explanation = explanation;
     }
 
     static KvException notAppliedError(Code code, String message) {
@@ -94,10 +108,17 @@ public final class KvException extends RuntimeException {
 
     /** Returns a copy of this exception with {@code reason} appended to its hint as an additional line. */
     public KvException because(String reason) {
-        KvException copy =
-                new KvException(code, outcome, getMessage(), hint == null ? reason : hint + "\n" + reason, requestId);
-        copy.initCause(this);
-        return copy;
+        return copy(hint.withLine(reason), explanation, this);
+    }
+
+    /** Returns a copy of this exception with the given {@link #explanation}. */
+    @Internal
+    public KvException withExplanation(String text) {
+        return copy(hint, text, this);
+    }
+
+    KvException withHint(ErrorHint newHint) {
+        return copy(newHint, explanation, getCause());
     }
 
     /**
@@ -105,11 +126,27 @@ public final class KvException extends RuntimeException {
      * thread, whose stack does not show which call failed.
      */
     KvException withCurrentStackTrace() {
-        KvException copy = new KvException(code, outcome, getMessage(), hint, requestId);
-        if (getCause() != null) {
-            copy.initCause(getCause());
+        return withHint(hint);
+    }
+
+    private KvException copy(ErrorHint newHint, String newExplanation, @Nullable Throwable cause) {
+        KvException copy = new KvException(code, outcome, getMessage(), newHint, requestId, newExplanation);
+        if (cause != null) {
+            copy.initCause(cause);
         }
         return copy;
+    }
+
+    /** Returns the message for people, which is {@link #getMessage} unless the failure has been diagnosed. */
+    @Internal
+    public String explanation() {
+        return explanation;
+    }
+
+    /** Returns the parts of the {@link #hint}. */
+    @Internal
+    public ErrorHint structuredHint() {
+        return hint;
     }
 
     /** Returns the error code, which says why the request failed and whether a retry may succeed. */
@@ -124,7 +161,7 @@ public final class KvException extends RuntimeException {
 
     /** Returns a short suggestion of what the user can do next, if there is one. */
     public Optional<String> hint() {
-        return Optional.ofNullable(hint);
+        return hint.lines().isEmpty() ? Optional.empty() : Optional.of(String.join("\n", hint.lines()));
     }
 
     /**

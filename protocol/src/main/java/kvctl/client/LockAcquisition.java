@@ -252,11 +252,12 @@ final class LockAcquisition {
 
     /** Extends the error of the last request to the whole acquisition, which may leave its key behind. */
     private static KvException withUnknownOutcome(KvException error) {
-        return new KvException(
+        KvException unknown = new KvException(
                 ClientErrors.isTransient(error) ? KvException.Code.UNKNOWN : error.code(),
                 KvException.Outcome.UNKNOWN,
                 error.getMessage(),
-                error.hint().orElse("if an earlier request was applied, the lock expires after its TTL"),
+                "if an earlier request was applied, the lock expires after its TTL",
                 null);
+        return error.hint().isEmpty() ? unknown : unknown.withHint(error.structuredHint());
     }
 }

@@ -234,6 +234,7 @@ final class CheckpointRestorer {
         shell.pollUntil(waitMs, 0, () -> {
             pending.entrySet()
                     .removeIf(each -> shell.connection()
+                            .admin()
                             .transferLeadership(each.getKey(), each.getValue().id(), TRANSFER_ATTEMPT_TIMEOUT_MS));
             return pending.isEmpty();
         });
@@ -267,7 +268,7 @@ final class CheckpointRestorer {
         if (started.stream().noneMatch(node -> canReachMajority(node.id(), controller, partitions))) {
             return; // The controller has no majority, so no new shard map can be published.
         }
-        shell.connection().awaitLeader(map, ShardMap.CONTROLLER, any -> true, waitMs);
+        shell.connection().admin().awaitLeader(map, ShardMap.CONTROLLER, any -> true, waitMs);
         if (map.revision() > revision) {
             return;
         }

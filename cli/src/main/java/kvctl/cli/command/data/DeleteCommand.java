@@ -84,7 +84,7 @@ public final class DeleteCommand implements Callable<Integer> {
         ClusterConnection connection = shell.keyValueConnection();
         Result result = connection.write(write);
         if (!result.done() && mustExist) {
-            throw connection.keyNotFoundError(k, result);
+            throw connection.missingKeys().keyNotFoundError(k, result);
         }
         String keyWarning = result.done() || result.mayBeLost() ? null : KeyTextCodec.notFoundHint(k);
         if (keyWarning != null) {

@@ -79,7 +79,7 @@ public final class GetCommand implements Callable<Integer> {
         Result result = connection.get(bytes, reads);
         if (!result.done()) {
             reportStaleness(result);
-            throw connection.keyNotFoundError(bytes, result);
+            throw connection.missingKeys().keyNotFoundError(bytes, result);
         }
         OutputFormat format = shell.settings().outputFormat();
         Console console = shell.console();

@@ -90,7 +90,7 @@ public final class KeysCommand implements Callable<Integer> {
             rows.close();
         }
         ConsistencyLevels.printReadFreshness(shell, scan.oldest());
-        connection.printNoteIfListEmpty(keys, prefix);
+        connection.missingKeys().printNoteIfListEmpty(keys, prefix);
         return 0;
     }
 

@@ -96,7 +96,7 @@ final class MultiKeyDelete {
         if (page.isEmpty() && mustExist) {
             throw new UserException(ExitCode.NOT_FOUND, "There are no keys" + prefixClause + ".", null);
         }
-        connection.printHintIfScanEmpty(page.size(), args.get(0));
+        connection.missingKeys().printHintIfScanEmpty(page.size(), args.get(0));
         long count = KeyProgress.UNKNOWN_TOTAL;
         if (!page.isEmpty() && !skipConfirmation && shell.console().isInteractive()) {
             count = page.size() + connection.await(scan.count());
@@ -146,7 +146,8 @@ final class MultiKeyDelete {
         shell.errorReporter().setMayHaveTakenEffect(mayHaveDeleted || pipeline.hasUnknownOutcome());
         int exitCode = 0;
         for (MissingKey each : missingKeys) {
-            exitCode = shell.errorReporter().report(connection.keyNotFoundError(each.key(), each.result()));
+            exitCode =
+                    shell.errorReporter().report(connection.missingKeys().keyNotFoundError(each.key(), each.result()));
         }
         RuntimeException failure = pipeline.failure() != null ? pipeline.failure() : scanFailure;
         if (failure != null && deleted > 0) {

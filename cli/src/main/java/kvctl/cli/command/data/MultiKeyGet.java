@@ -67,7 +67,7 @@ final class MultiKeyGet {
 
     private void printResult(byte[] key, Result result) {
         if (!result.done()) {
-            exitCode = shell.errorReporter().report(connection.keyNotFoundError(key, result));
+            exitCode = shell.errorReporter().report(connection.missingKeys().keyNotFoundError(key, result));
         }
         Console console = shell.console();
         if (format != OutputFormat.AUTO && format != OutputFormat.RAW) {

@@ -121,7 +121,7 @@ public final class ScanCommand implements Callable<Integer> {
         reportStaleness(scan.oldest(), rows);
         rows.close();
         if (shard == null && from == null) {
-            connection.printNoteIfListEmpty(maxKeys - remaining, prefix);
+            connection.missingKeys().printNoteIfListEmpty(maxKeys - remaining, prefix);
         } else if (remaining == maxKeys && shell.console().isStdoutTty()) {
             shell.printInfo("No keys match.");
         }
@@ -174,7 +174,7 @@ public final class ScanCommand implements Callable<Integer> {
             rows.close();
         }
         if (shard == null) {
-            connection.printHintIfScanEmpty(keys, prefix);
+            connection.missingKeys().printHintIfScanEmpty(keys, prefix);
         }
         return 0;
     }

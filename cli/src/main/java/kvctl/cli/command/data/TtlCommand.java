@@ -64,7 +64,7 @@ public final class TtlCommand implements Callable<Integer> {
         }
         Result result = shell.keyValueConnection().get(k, shell.settings().reads());
         if (!result.done()) {
-            throw shell.keyValueConnection().keyNotFoundError(k, result);
+            throw shell.keyValueConnection().missingKeys().keyNotFoundError(k, result);
         }
         printTtl(k, result);
         ConsistencyLevels.printReadFreshness(shell, result);
@@ -98,7 +98,7 @@ public final class TtlCommand implements Callable<Integer> {
     private static int updateTtl(Shell shell, String commandName, Txn txn, RequestIdOption requestIdOption) {
         Result result = shell.keyValueConnection().transact(commandName, txn, requestIdOption.id());
         if (!result.done() && result.version() == 0) {
-            throw shell.keyValueConnection().keyNotFoundError(txn.firstKey(), result);
+            throw shell.keyValueConnection().missingKeys().keyNotFoundError(txn.firstKey(), result);
         }
         return WriteRequest.printResult(shell, commandName, txn.firstKey(), result);
     }

@@ -3,7 +3,6 @@ package kvctl.cli.command.fault;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Column;
@@ -96,7 +95,7 @@ public final class HealFaultsCommand implements Callable<Integer> {
         }
         List<Integer> nodeIds = nodes.stream().map(resolver::nodeId).toList();
         active.entries().stream()
-                .filter(entry -> nodeIds.stream().anyMatch(id -> Diagnosis.isFaultOf(id, entry.rules())))
+                .filter(entry -> nodeIds.stream().anyMatch(id -> NodeFaults.isFaultOf(id, entry.rules())))
                 .forEach(entry -> ids.add(entry.id()));
         return ids;
     }

@@ -184,7 +184,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
             }
         }
         rows.close();
-        connection.printHintIfScanEmpty(keys, prefix);
+        connection.missingKeys().printHintIfScanEmpty(keys, prefix);
         return keys;
     }
 

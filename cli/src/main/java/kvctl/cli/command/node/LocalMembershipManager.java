@@ -90,7 +90,7 @@ final class LocalMembershipManager {
      * removed one.
      */
     static ShardMap committedShardMap(Shell shell) {
-        return shell.connection().awaitLatestShardMap(Time.FOREVER_MS);
+        return shell.connection().admin().awaitLatestShardMap(Time.FOREVER_MS);
     }
 
     static boolean isMember(Shell shell, String name) {
@@ -130,7 +130,7 @@ final class LocalMembershipManager {
         withLock(() -> {
             int nodeId =
                     NodeSelector.requireNode(committedShardMap(shell), name).nodeId();
-            shell.connection().reconfigure("node remove " + name, new Change.RemoveNode(nodeId), 0);
+            shell.connection().admin().reconfigure("node remove " + name, new Change.RemoveNode(nodeId), 0);
             cleanUpRemovedNode(name);
             return 0;
         });
@@ -193,10 +193,11 @@ final class LocalMembershipManager {
     /** Rebalances the replicas across all nodes except the excluded ones, and waits until they are in place. */
     static void rebalanceAndWait(Shell shell, String commandName, List<Integer> excludedNodeIds) {
         Response.Reconfigured response =
-                shell.connection().reconfigure(commandName, new Change.Spread(excludedNodeIds), 0);
+                shell.connection().admin().reconfigure(commandName, new Change.Spread(excludedNodeIds), 0);
         shell.printInfo(response.why());
         boolean reported = false;
         while (shell.connection()
+                        .admin()
                         .awaitMigrations(
                                 reported ? Time.FOREVER_MS : PLACEMENT_CHECK_INTERVAL_MS, remaining -> remaining == 0)
                 > 0) {

@@ -212,7 +212,7 @@ public final class NodeAddCommand implements Callable<Integer> {
     void rebalanceReplicas() {
         shell.printInfo("Spreading the replicas evenly over all nodes; with --empty, 'node add' moves none.");
         LocalMembershipManager.rebalanceAndWait(
-                shell, "rebalance", shell.connection().addEmptyUnresponsiveNodes(List.of()));
+                shell, "rebalance", shell.connection().admin().addEmptyUnresponsiveNodes(List.of()));
     }
 
     /** Rejects invalid arguments before the first of several nodes is added. */
@@ -323,7 +323,9 @@ public final class NodeAddCommand implements Callable<Integer> {
 
     private void registerWithController(String name, String nodeHost, int nodePort) {
         rejectNameOfGroup(name);
-        shell.connection().reconfigure("node add " + name, new Change.AddNode(name, nodeHost, nodePort, zone), 0);
+        shell.connection()
+                .admin()
+                .reconfigure("node add " + name, new Change.AddNode(name, nodeHost, nodePort, zone), 0);
     }
 
     /** Registers a node on another machine with the controller and prints instructions for starting it there. */

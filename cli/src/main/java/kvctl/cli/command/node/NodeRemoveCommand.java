@@ -106,7 +106,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
                 .anyMatch(group -> group.nodeIds().contains(node.nodeId()));
         List<Integer> excluded = List.of(node.nodeId());
         if (hasReplicas) {
-            excluded = shell.connection().addEmptyUnresponsiveNodes(excluded);
+            excluded = shell.connection().admin().addEmptyUnresponsiveNodes(excluded);
             remaining -= excluded.size() - 1;
         }
         if (!yes && remaining < QuorumHealth.MIN_FAULT_TOLERANT_SIZE) {
@@ -119,6 +119,6 @@ final class NodeRemoveCommand implements Callable<Integer> {
         if (hasReplicas) {
             LocalMembershipManager.rebalanceAndWait(shell, "node remove " + name, excluded);
         }
-        shell.connection().reconfigure("node remove " + name, new Change.RemoveNode(node.nodeId()), 0);
+        shell.connection().admin().reconfigure("node remove " + name, new Change.RemoveNode(node.nodeId()), 0);
     }
 }

@@ -9,9 +9,9 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
+import kvctl.cli.command.fault.NodeFaults;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.LocalNodeStarter;
-import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
@@ -187,6 +187,7 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
         }
         if (settings.controlsPhases()) {
             shell.connection()
+                    .admin()
                     .updateMigrationSettings(
                             "mend",
                             new Request.SteerMoves(settings.paused(), -1, null, settings.phaseDelayMs() > 0 ? 0 : -1));
@@ -204,7 +205,7 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
         Map<String, String> descriptions = new LinkedHashMap<>();
         DiagnosisText.groupBy(faults.inForce(), FaultStatus::id).forEach((id, reports) -> {
             List<Fault> rules = NetworkPartitions.linkBlockingRules(reports, true);
-            if (isAll || nodeIds.stream().anyMatch(nodeId -> Diagnosis.isFaultOf(nodeId, rules))) {
+            if (isAll || nodeIds.stream().anyMatch(nodeId -> NodeFaults.isFaultOf(nodeId, rules))) {
                 descriptions.put(id, reports.get(0).description());
             }
         });

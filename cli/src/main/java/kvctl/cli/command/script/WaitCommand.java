@@ -166,7 +166,7 @@ public final class WaitCommand implements Callable<Integer> {
      * a node's shard map may not include the latest change yet.
      */
     private @Nullable String describePendingMigrations() {
-        var response = shell.connection().fetchShardConfiguration(0);
+        var response = shell.connection().admin().fetchShardConfiguration(0);
         int remaining = response.movesLeft();
         return remaining == 0
                 ? null

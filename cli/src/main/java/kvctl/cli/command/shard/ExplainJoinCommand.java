@@ -61,7 +61,8 @@ final class ExplainJoinCommand implements Callable<Integer> {
         Change.Join join = new JoinGroupCommand(shell).parseJoinRequest(args);
         QuorumPrecheck.requireQuorums(shell, join, 0);
         startNs = shell.clock().nowNs();
-        Response.Reconfigured change = shell.connection().reconfigure("join " + String.join(" ", args), join, 0);
+        Response.Reconfigured change =
+                shell.connection().admin().reconfigure("join " + String.join(" ", args), join, 0);
         long committedMs = elapsedMs();
         List<Configuration.Move> moves = change.before().movesTo(change.after());
         trackMigrations(moves);

@@ -87,7 +87,8 @@ public final class JoinGroupCommand implements Callable<Integer> {
             throw UserException.usage("--weight must be 1 or more, not " + weight + ".", null);
         }
         List<Change.NewGroup> groups = parseJoinRequest(args).groups();
-        Configuration current = shell.connection().fetchShardConfiguration(0).configuration();
+        Configuration current =
+                shell.connection().admin().fetchShardConfiguration(0).configuration();
         if (!runner.hasExpectedConfigNumberOption()
                 && groups.stream().allMatch(group -> hasAlreadyJoined(current, group))) {
             return runner.reportAlreadyApplied(shell, "join", current);

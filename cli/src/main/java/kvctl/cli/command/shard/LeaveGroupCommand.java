@@ -61,7 +61,7 @@ public final class LeaveGroupCommand implements Callable<Integer> {
             return runner.reportAlreadyApplied(
                     shell,
                     "leave",
-                    shell.connection().fetchShardConfiguration(0).configuration());
+                    shell.connection().admin().fetchShardConfiguration(0).configuration());
         }
         for (String name : names) {
             if (map.group(name) == null
@@ -80,10 +80,14 @@ public final class LeaveGroupCommand implements Callable<Integer> {
      * mistyped group name.
      */
     private boolean hasLeftRecently(String name) {
-        long newest =
-                shell.connection().fetchShardConfiguration(0).configuration().number();
+        long newest = shell.connection()
+                .admin()
+                .fetchShardConfiguration(0)
+                .configuration()
+                .number();
         for (long number = newest - 1; number > Math.max(0, newest - MAX_CONFIGURATIONS_SEARCHED); number--) {
             if (shell.connection()
+                            .admin()
                             .fetchShardConfiguration(number)
                             .configuration()
                             .group(name)

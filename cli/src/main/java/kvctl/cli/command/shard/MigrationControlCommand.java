@@ -82,11 +82,13 @@ public final class MigrationControlCommand {
         @Override
         public Integer call() {
             if (at == null) {
-                shell.connection().setMigrationPauseAndRate("migrate pause", true, -1);
+                shell.connection().admin().updateMigrationSettings("migrate pause", new Request.SteerMoves(true, -1));
                 return printConfirmation(shell, true, null, "moves are paused");
             }
             MigrationPhase phase = parsePhase(at);
-            shell.connection().updateMigrationSettings("migrate pause", new Request.SteerMoves(false, -1, phase, -1));
+            shell.connection()
+                    .admin()
+                    .updateMigrationSettings("migrate pause", new Request.SteerMoves(false, -1, phase, -1));
             if (phase == MigrationPhase.FREEZE) {
                 shell.printInfo("No group serves a frozen shard, so its clients wait until kvctl migrate resume.");
             }
@@ -120,7 +122,7 @@ public final class MigrationControlCommand {
 
         @Override
         public Integer call() {
-            shell.connection().setMigrationPauseAndRate("migrate resume", false, -1);
+            shell.connection().admin().updateMigrationSettings("migrate resume", new Request.SteerMoves(false, -1));
             return printConfirmation(shell, false, null, "moves continue");
         }
     }
@@ -158,6 +160,7 @@ public final class MigrationControlCommand {
                         ExitCode.USAGE, "A phase can be delayed by at most 1m.", "kvctl migrate pause --at catch-up");
             }
             shell.connection()
+                    .admin()
                     .updateMigrationSettings("migrate slow", new Request.SteerMoves(null, -1, null, (int) delayMs));
             return printConfirmation(
                     shell,
@@ -192,7 +195,9 @@ public final class MigrationControlCommand {
         @Override
         public Integer call() {
             long bytesPerS = RateParser.parse(rate);
-            shell.connection().setMigrationPauseAndRate("migrate throttle", null, bytesPerS);
+            shell.connection()
+                    .admin()
+                    .updateMigrationSettings("migrate throttle", new Request.SteerMoves(null, bytesPerS));
             String text = bytesPerS == 0
                     ? "moves run at full speed"
                     : "each group copies at most " + ByteSizeFormat.format(bytesPerS) + "/s";

@@ -73,6 +73,7 @@ final class MigrationProgress {
     String displayUntilComplete() {
         pollUntilDone(shell, POLL_INTERVAL_MS, () -> {
             int remaining = shell.connection()
+                    .admin()
                     .fetchShardConfiguration(configurationNumber)
                     .movesLeft();
             if (remaining > 0) {

@@ -79,7 +79,8 @@ public final class MoveShardCommand implements Callable<Integer> {
             throw UserException.usage(
                     "Only a cluster with 'placement: ring' has pinned shards.", "kvctl move " + shard + " GROUP");
         }
-        Configuration latest = shell.connection().fetchShardConfiguration(0).configuration();
+        Configuration latest =
+                shell.connection().admin().fetchShardConfiguration(0).configuration();
         String owner = latest.group(latest.ring().owners(latest.shardGroups().length)[shard])
                 .name();
         return runner.submit(

@@ -51,7 +51,7 @@ public final class QueryConfigurationCommand implements Callable<Integer> {
             throw UserException.usage("Configurations are numbered from 1, not " + number + ".", "kvctl query");
         }
         ClusterConnection connection = shell.connection();
-        Response.ConfigurationReply reply = connection.fetchShardConfiguration(number == null ? 0 : number);
+        Response.ConfigurationReply reply = connection.admin().fetchShardConfiguration(number == null ? 0 : number);
         Configuration configuration = reply.configuration();
         ShardMap map = connection.fetchShardMapOrCached();
         List<Integer> pinnedShards = configuration.pinnedShards();

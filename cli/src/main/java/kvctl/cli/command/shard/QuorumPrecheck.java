@@ -68,7 +68,7 @@ final class QuorumPrecheck {
      */
     private static Response.@Nullable Reconfigured tryPlanChange(Shell shell, Change change, long expected) {
         try {
-            return shell.connection().planReconfiguration(change, expected);
+            return shell.connection().admin().planReconfiguration(change, expected);
         } catch (UserException e) {
             return null;
         } catch (KvException e) {

@@ -102,12 +102,12 @@ final class ReconfigurationRunner {
     int rebalance(Shell shell, String args, List<Integer> excludedNodeIds) {
         validateOptions();
         ClusterConnection connection = shell.connection();
-        Change change = new Change.Spread(connection.addEmptyUnresponsiveNodes(excludedNodeIds));
+        Change change = new Change.Spread(connection.admin().addEmptyUnresponsiveNodes(excludedNodeIds));
         if (FailureDomains.isOnOneHost(connection.shardMap().nodes())) {
             return submit(shell, "rebalance", args, change, true);
         }
         LeaderBalancer leaders = new LeaderBalancer(shell);
-        boolean wasMoving = connection.fetchShardConfiguration(0).movesLeft() > 0;
+        boolean wasMoving = connection.admin().fetchShardConfiguration(0).movesLeft() > 0;
         Response.Reconfigured result =
                 planOrCommitChange(shell, "rebalance " + args, change, expectedNumber == null ? 0 : expectedNumber);
         boolean isUnchanged = result.why().equals(ALREADY_DONE);
@@ -138,7 +138,7 @@ final class ReconfigurationRunner {
     int submitReplicaPlacement(Shell shell, String commandName, String args, Function<ShardMap, Change> change) {
         validateOptions();
         long timeoutMs = shell.settings().requestTimeoutMs();
-        ShardMap map = shell.connection().awaitLatestShardMap(timeoutMs);
+        ShardMap map = shell.connection().admin().awaitLatestShardMap(timeoutMs);
         Response.Reconfigured result = null;
         while (result == null) {
             long number = expectedNumber == null ? map.number() : expectedNumber;
@@ -146,7 +146,7 @@ final class ReconfigurationRunner {
                 result = planOrCommitChange(shell, commandName + " " + args, change.apply(map), number);
             } catch (UserException e) {
                 ShardMap next = e.code() == ExitCode.CONFLICT && expectedNumber == null
-                        ? shell.connection().awaitLatestShardMap(timeoutMs)
+                        ? shell.connection().admin().awaitLatestShardMap(timeoutMs)
                         : map;
                 if (next.number() == map.number()) {
                     throw e;
@@ -189,8 +189,8 @@ final class ReconfigurationRunner {
     private Response.Reconfigured planOrCommitChange(Shell shell, String description, Change change, long number) {
         ClusterConnection connection = shell.connection();
         return plan
-                ? connection.planReconfiguration(change, number)
-                : connection.reconfigure(description, change, number);
+                ? connection.admin().planReconfiguration(change, number)
+                : connection.admin().reconfigure(description, change, number);
     }
 
     private int reportResult(Shell shell, String commandName, Response.Reconfigured result, boolean replicaChange) {
@@ -268,7 +268,7 @@ final class ReconfigurationRunner {
         int remaining = -1;
         while (remaining != 0) {
             int before = remaining;
-            remaining = shell.connection().awaitMigrations(Time.FOREVER_MS, count -> count != before);
+            remaining = shell.connection().admin().awaitMigrations(Time.FOREVER_MS, count -> count != before);
             if (remaining > 0) {
                 shell.printInfo(Words.formatCount(remaining, "group")
                         + (remaining == 1 ? " is still copying" : " are still copying") + " data to other nodes");

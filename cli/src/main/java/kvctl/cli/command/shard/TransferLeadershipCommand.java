@@ -43,6 +43,7 @@ public final class TransferLeadershipCommand implements Callable<Integer> {
         }
         int previousLeaderId = shell.connection().fetchClusterView(map).leaderId(group.groupId());
         if (!shell.connection()
+                .admin()
                 .transferLeadership(group, nodeId, shell.settings().requestTimeoutMs())) {
             throw new UserException(
                     ExitCode.NO_QUORUM,

@@ -231,18 +231,6 @@ public final class Diagnosis {
                 .toList();
     }
 
-    /**
-     * Returns whether a fault is one of a node's own, which {@code heal NODE} removes. A fault on several links of one
-     * other node, such as its isolation, belongs to that node alone.
-     */
-    public static boolean isFaultOf(int nodeId, Collection<Fault> rules) {
-        return rules.stream().anyMatch(rule -> rule.concerns(nodeId))
-                && (rules.stream().allMatch(rule -> rule.concerns(nodeId))
-                        || !(rules.iterator().next() instanceof Fault.OfLink link)
-                        || !rules.stream().allMatch(rule -> rule.concerns(link.from()))
-                                && !rules.stream().allMatch(rule -> rule.concerns(link.to())));
-    }
-
     /** Returns whether all nodes are up, all groups have a leader, and no fault is active. */
     public boolean isHealthy() {
         return faults.isEmpty()

@@ -66,8 +66,10 @@ public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
     public @Nullable String leader(ShardMap.Group group) {
         ClusterView.Node leader = clusterView().leader(group.groupId());
         if (leader == null) {
-            leader = connection.awaitLeader(
-                    map, group.groupId(), any -> true, shell.settings().requestTimeoutMs());
+            leader = connection
+                    .admin()
+                    .awaitLeader(
+                            map, group.groupId(), any -> true, shell.settings().requestTimeoutMs());
             invalidateClusterView();
         }
         return leader == null ? null : leader.info().name();

@@ -1,43 +1,57 @@
 package kvctl.cli.core.shell;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Predicate;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.client.KvException;
+import kvctl.protocol.ErrorHint;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Adapts the hints of the Java client to the command that failed. The client knows neither the options of that command
+ * Words the hints of the Java client for the command that failed. The client knows neither the options of that command
  * nor the quoting rules of a command line.
+ *
+ * @param hasOption tests whether the command has the option with the given name
+ * @param repeat the words that tell the user to repeat a write
  */
-public final class ClientHints {
-    private static final Pattern READ_KEY_COMMAND = Pattern.compile("(?<=^|check: )kvctl get ([^\n]+)");
+public record ClientHints(Predicate<String> hasOption, String repeat) {
+    private static final String SEE_STATUS = "kvctl status shows the state of the replicas";
 
-    private ClientHints() {}
+    /** Returns the error's hint, or null if it has none. */
+    public @Nullable String format(KvException error) {
+        ErrorHint hint = error.structuredHint();
+        List<String> lines = new ArrayList<>(hint.lines());
+        if (lines.isEmpty()) {
+            return null;
+        }
+        lines.set(
+                0,
+                switch (hint.kind()) {
+                    case CHECK_WRITE -> formatRetry(error) + formatCheck(hint.key());
+                    case ALLOW_OLDER_DATA -> hasOption.test("--read") ? lines.get(0) : SEE_STATUS;
+                    // For scan, --from is the first key. Every command that reads from a chosen node accepts
+                    // --from-node.
+                    case ASK_OTHER_NODE ->
+                        hasOption.test("--from-node") ? "another node may respond: leave out --from-node" : SEE_STATUS;
+                    case OTHER -> lines.get(0);
+                });
+        return String.join("\n", lines);
+    }
 
-    /**
-     * Returns the hint with its key quoted, and without advice that needs an option that the command does not have.
-     *
-     * @param hasOption tests whether the command has the option with the given name
-     */
-    public static String adapt(String hint, Predicate<String> hasOption) {
-        String adapted = READ_KEY_COMMAND
-                .matcher(hint)
-                .replaceFirst(match -> Matcher.quoteReplacement(formatReadCommand(match.group(1))))
-                .replace("cluster certs --days", "cluster certs -f FILE --days");
-        if (!hasOption.test("--request-id")) {
-            adapted = adapted.replaceFirst("^repeat with --request-id .*?, or (?=check: )", "");
-        }
-        String diagnosis = "kvctl status shows the state of the replicas";
-        if (!hasOption.test("--read")) {
-            adapted = adapted.replaceFirst("^allow older data with --read .*", diagnosis);
-        }
-        // For scan, --from is the first key. Every command that reads from a chosen node accepts --from-node.
-        return adapted.replaceFirst(
-                "(?m)\\A(.*leave out )--from$", hasOption.test("--from-node") ? "$1--from-node" : diagnosis);
+    private String formatRetry(KvException error) {
+        return error.requestId()
+                .map(id -> hasOption.test("--request-id")
+                        ? repeat + " with --request-id " + id + " (it takes effect at most once), or check: "
+                        : "check: ")
+                .orElse("");
     }
 
     /** Returns the command that reads a key, or has a placeholder if the client has truncated or escaped the key. */
-    private static String formatReadCommand(String displayedKey) {
+    private static String formatCheck(@Nullable String displayedKey) {
+        if (displayedKey == null) {
+            return "kvctl shards";
+        }
         boolean isExact = !displayedKey.endsWith("...") && !displayedKey.contains("\\x");
         return CliText.commandForHint("get", isExact ? displayedKey : "KEY", "");
     }

@@ -81,8 +81,7 @@ public final class ErrorReporter {
             shell.setOutputClosed(true);
             return ExitCode.OK.code();
         }
-        UserException userError =
-                applySignalExitCode(applyCommandOutcome(adaptClientHint(toUserException(error), hasOption)));
+        UserException userError = applySignalExitCode(applyCommandOutcome(toUserException(error, hasOption)));
         lastError = userError;
         if (muted) {
             return userError.code().code();
@@ -99,17 +98,6 @@ public final class ErrorReporter {
             shell.console().printErr(formatStackTrace(error).stripTrailing());
         }
         return userError.code().code();
-    }
-
-    /** Adapts the hint of an error if it comes from the Java client. */
-    private static UserException adaptClientHint(UserException error, Predicate<String> hasOption) {
-        String hint = error.hint();
-        if (hint == null
-                || !(error.getCause() instanceof KvException cause)
-                || cause.hint().filter(hint::startsWith).isEmpty()) {
-            return error;
-        }
-        return new UserException(error.code(), error.getMessage(), ClientHints.adapt(hint, hasOption), cause);
     }
 
     /**
@@ -145,8 +133,12 @@ public final class ErrorReporter {
         }
     }
 
-    /** Converts any exception to a {@link UserException} with a message and an exit code. */
+    /** Converts any exception to a {@link UserException} whose hint recommends no options. */
     public UserException toUserException(Throwable error) {
+        return toUserException(error, option -> false);
+    }
+
+    private UserException toUserException(Throwable error, Predicate<String> hasOption) {
         if (error instanceof UserException userError) {
             return userError;
         }
@@ -161,8 +153,8 @@ public final class ErrorReporter {
         if (error instanceof KvException kv) {
             return new UserException(
                     ExitCode.of(kv.code().exitCode()),
-                    shell.settings().outputFormat().isJson() ? kv.getMessage() : FailureExplanation.messageOf(kv),
-                    kv.hint().orElse(null),
+                    shell.settings().outputFormat().isJson() ? kv.getMessage() : kv.explanation(),
+                    new ClientHints(hasOption, "repeat").format(kv),
                     kv);
         }
         IOException ioError = error instanceof UncheckedIOException unchecked

@@ -37,15 +37,6 @@ final class FailureExplanation {
         ANY
     }
 
-    /** The message for people. It is attached to the client's error, which commands catch, as a suppressed exception. */
-    private static final class Message extends RuntimeException {
-        private static final long serialVersionUID = 1;
-
-        Message(String text) {
-            super(text, null, false, false);
-        }
-    }
-
     private final KvException error;
     private final FailedRequest request;
     private final Diagnosis diagnosis;
@@ -70,16 +61,6 @@ final class FailureExplanation {
                 .filter(group -> group.state() == GroupDiagnosis.State.NO_MAJORITY
                         || group.needsRepair() && request.kind() != Kind.READ)
                 .toList();
-    }
-
-    /** Returns the message for people that has been attached to an error, or else the error's own message. */
-    static String messageOf(KvException error) {
-        for (Throwable attached : error.getSuppressed()) {
-            if (attached instanceof Message) {
-                return attached.getMessage();
-            }
-        }
-        return error.getMessage();
     }
 
     private int shardId() {
@@ -110,9 +91,9 @@ final class FailureExplanation {
         KvException explained = hints.isEmpty() ? error : error.because(String.join("\n", hints));
         String cause = diagnosis.map().isOfPrograms() ? null : describeCause();
         if (cause != null) {
-            explained.addSuppressed(new Message(describeOutcome(isForScript) + cause));
+            return explained.withExplanation(describeOutcome(isForScript) + cause);
         } else if (error.outcome() == KvException.Outcome.NOT_APPLIED) {
-            explained.addSuppressed(new Message(describeOutcome(isForScript) + error.getMessage()));
+            return explained.withExplanation(describeOutcome(isForScript) + error.getMessage());
         }
         return explained;
     }

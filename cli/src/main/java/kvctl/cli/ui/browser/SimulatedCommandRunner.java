@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
-import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.command.fault.NodeFaults;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
@@ -237,7 +237,7 @@ abstract class SimulatedCommandRunner {
             } else {
                 for (int nodeId : parseNodeIds(List.of(arg))) {
                     cluster.faults().stream()
-                            .filter(fault -> Diagnosis.isFaultOf(
+                            .filter(fault -> NodeFaults.isFaultOf(
                                     nodeId,
                                     fault.rules().stream()
                                             .map(FaultStatus.Rule::fault)

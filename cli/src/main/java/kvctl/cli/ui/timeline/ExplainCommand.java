@@ -11,6 +11,7 @@ import kvctl.cli.core.options.ValueArgument;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ClientHints;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
@@ -148,7 +149,7 @@ public final class ExplainCommand {
                 trace,
                 TraceRenderer.toSpans(trace, result.nodeId(), (endNs.get() - startNs) / 1_000));
         if (value == null && !result.done()) {
-            throw connection.keyNotFoundError(key, result);
+            throw connection.missingKeys().keyNotFoundError(key, result);
         }
         return 0;
     }
@@ -289,9 +290,7 @@ public final class ExplainCommand {
                 group,
                 trace,
                 NodePollResult.pollAll(shell.connection(), map, id -> Long.MAX_VALUE, DIAGNOSIS_TIMEOUT_MS));
-        String hint = error.hint()
-                .map(text -> text.replaceFirst("^repeat with", "repeat by '" + operation + "' with"))
-                .orElse(null);
+        String hint = new ClientHints("--request-id"::equals, "repeat by '" + operation + "'").format(error);
         return new UserException(
                 ExitCode.of(error.code().exitCode()), error.getMessage() + " " + entryStatus, hint, error);
     }

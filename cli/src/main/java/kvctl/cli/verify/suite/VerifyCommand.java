@@ -256,7 +256,7 @@ public final class VerifyCommand implements Callable<Integer> {
                 () -> connection.fetchClusterView(connection.shardMap()),
                 ClusterView::isHealthy);
         String problem = view.unhealthyReason();
-        if (problem == null && connection.awaitMigrations(HEALTH_TIMEOUT_MS, remaining -> remaining == 0) > 0) {
+        if (problem == null && connection.admin().awaitMigrations(HEALTH_TIMEOUT_MS, remaining -> remaining == 0) > 0) {
             problem = "shards or replicas are still moving";
         }
         if (problem != null) {

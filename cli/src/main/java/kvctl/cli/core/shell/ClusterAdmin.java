@@ -1,0 +1,201 @@
+package kvctl.cli.core.shell;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.IntPredicate;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import kvctl.cli.core.shell.FailureExplanation.FailedRequest;
+import kvctl.client.AdminClient;
+import kvctl.client.KvException;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.Poll;
+import kvctl.protocol.Change;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+
+/** Changes a cluster's configuration and leaders, and waits until such changes have taken effect. */
+public final class ClusterAdmin {
+    private static final long POLL_INTERVAL_MS = 20;
+
+    /**
+     * How long to wait before retrying a leadership transfer. A transfer takes a few milliseconds, so after this time
+     * the target node was either not ready or lost the election.
+     */
+    private static final long TRANSFER_RETRY_MS = 1_000;
+
+    private static final long MIGRATION_POLL_INTERVAL_MS = 100;
+
+    private final Shell shell;
+    private final ClusterConnection connection;
+
+    ClusterAdmin(Shell shell, ClusterConnection connection) {
+        this.shell = shell;
+        this.connection = connection;
+    }
+
+    /**
+     * Returns the nodes that must get no replicas in a rebalance: the given ones, and those that do not respond and
+     * have none now. Prints the names of the latter.
+     */
+    public List<Integer> addEmptyUnresponsiveNodes(List<Integer> excludedNodeIds) {
+        ShardMap current = connection.fetchShardMap();
+        List<Integer> emptyIds = current.nodes().stream()
+                .map(ShardMap.Node::nodeId)
+                .filter(id -> !excludedNodeIds.contains(id)
+                        && current.groups().stream()
+                                .noneMatch(group -> group.nodeIds().contains(id)))
+                .toList();
+        List<Integer> nodeIds = new ArrayList<>(excludedNodeIds);
+        if (!emptyIds.isEmpty()) {
+            for (ClusterView.Node node :
+                    connection.fetchClusterViewWithFullTimeout().nodes()) {
+                if (!node.isUp() && emptyIds.contains(node.info().nodeId())) {
+                    nodeIds.add(node.info().nodeId());
+                    shell.printInfo(node.info().name() + " does not respond, so it gets no replicas.");
+                }
+            }
+        }
+        return nodeIds;
+    }
+
+    /**
+     * Transfers the leadership of a group to a node, retrying if the transfer has no effect. Writes block during a
+     * transfer, so none is requested while the target node does not respond.
+     *
+     * @return false if the node is not the leader when the timeout expires
+     */
+    public boolean transferLeadership(ShardMap.Group group, int nodeId, long timeoutMs) {
+        Poll.CheckedSupplier<Boolean, RuntimeException> attempt = () -> {
+            ClusterView view = connection.fetchClusterView(connection.shardMap());
+            if (view.leaderId(group.groupId()) == nodeId || !view.node(nodeId).isUp()) {
+                return view.leaderId(group.groupId()) == nodeId;
+            }
+            try {
+                connection.sendAndAwait(client -> client.admin().transferLeadershipAsync(group.groupId(), nodeId));
+            } catch (KvException e) {
+                if (!e.code().retryable()) {
+                    throw e;
+                }
+            }
+            long retryAfterMs = Math.min(timeoutMs, TRANSFER_RETRY_MS);
+            return awaitLeader(connection.shardMap(), group.groupId(), id -> id == nodeId, retryAfterMs) != null;
+        };
+        return shell.pollUntil(timeoutMs, POLL_INTERVAL_MS, attempt);
+    }
+
+    /** Waits until a node accepted by {@code isWanted} leads the group, and returns that node, or null on timeout. */
+    public ClusterView.@Nullable Node awaitLeader(ShardMap known, int groupId, IntPredicate isWanted, long timeoutMs) {
+        return shell.pollUntil(
+                timeoutMs,
+                POLL_INTERVAL_MS,
+                () -> {
+                    ClusterView.Node leader = connection.fetchClusterView(known).leader(groupId);
+                    return leader != null && isWanted.test(leader.info().nodeId()) ? leader : null;
+                },
+                Objects::nonNull);
+    }
+
+    /**
+     * Fetches the configuration with the given number from the controller, or the latest configuration if the number is
+     * 0.
+     */
+    public Response.ConfigurationReply fetchShardConfiguration(long number) {
+        return awaitController(admin().configurationAsync(number));
+    }
+
+    /**
+     * Waits for shard and replica migrations, until {@code isEnough} accepts the number of pending migrations or the
+     * timeout expires.
+     *
+     * @return the number of migrations that are still pending
+     */
+    public int awaitMigrations(long timeoutMs, Predicate<Integer> isEnough) {
+        try {
+            return shell.pollUntil(
+                    timeoutMs,
+                    MIGRATION_POLL_INTERVAL_MS,
+                    () -> shell.connection().admin().countPendingMigrations(),
+                    isEnough);
+        } catch (Shell.CancelledException e) {
+            shell.printInfo("The replicas are still being copied; kvctl wait migrated waits for them.");
+            throw e;
+        }
+    }
+
+    /**
+     * Returns the number of shards and groups that are migrating in the latest configuration. Returns 1 while the
+     * controller is unavailable, because its own replicas may be migrating.
+     */
+    private int countPendingMigrations() {
+        try {
+            return fetchShardConfiguration(0).movesLeft();
+        } catch (KvException e) {
+            if (e.code().retryable()) {
+                return 1;
+            }
+            throw e;
+        }
+    }
+
+    /** Performs a dry run of a change to the cluster's configuration and returns what the change would do. */
+    public Response.Reconfigured planReconfiguration(Change change, long expectedNumber) {
+        return callWithConflictAsUserError(
+                () -> awaitController(admin().reconfigureAsync(change, expectedNumber, true)));
+    }
+
+    /** Applies a change to the cluster's configuration of nodes, groups and shards. */
+    public Response.Reconfigured reconfigure(String description, Change change, long expectedNumber) {
+        // Invalidate the cached shard map, because the configuration change may add or remove nodes and groups.
+        connection.invalidateShardMap();
+        Response.Reconfigured result = callWithConflictAsUserError(() -> connection.runTrackingInFlightWrite(
+                description,
+                "kvctl query",
+                () -> awaitController(admin().reconfigureAsync(change, expectedNumber, false))));
+        shell.errorReporter().setMayHaveTakenEffect(true);
+        return result;
+    }
+
+    private static Response.Reconfigured callWithConflictAsUserError(Supplier<Response.Reconfigured> change) {
+        try {
+            return change.get();
+        } catch (KvException e) {
+            if (e.code() == KvException.Code.CONFLICT) {
+                throw new UserException(ExitCode.CONFLICT, e.getMessage(), "kvctl query; kvctl migrations", e);
+            }
+            throw e;
+        }
+    }
+
+    /** Changes the migration settings in the controller. */
+    public void updateMigrationSettings(String description, Request.SteerMoves settings) {
+        connection.runTrackingInFlightWrite(
+                description, "kvctl migrations", () -> awaitController(admin().updateMigrationSettingsAsync(settings)));
+    }
+
+    /**
+     * Waits for a shard map that reflects the controller's latest configuration, which reaches the other nodes with a
+     * short delay.
+     *
+     * @param timeoutMs the time after which the latest map that the nodes have is returned instead
+     */
+    public ShardMap awaitLatestShardMap(long timeoutMs) {
+        long number = fetchShardConfiguration(0).configuration().number();
+        return shell.pollUntil(
+                timeoutMs, POLL_INTERVAL_MS, connection::fetchShardMap, fetched -> fetched.number() >= number);
+    }
+
+    private AdminClient admin() {
+        return connection.client().admin();
+    }
+
+    private <T> T awaitController(CompletableFuture<T> future) {
+        return connection.await(future, FailedRequest.CONTROLLER);
+    }
+}

@@ -1,0 +1,106 @@
+package kvctl.cli.core.shell;
+
+import java.util.Arrays;
+import java.util.List;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.InvisibleCharacters;
+import kvctl.client.KvException;
+import kvctl.client.Result;
+import kvctl.protocol.Response;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+
+/** Explains why a read or a scan found no key: a similar key, an invisible character or a wildcard. */
+public final class MissingKeyHints {
+    private static final int MAX_SIMILAR_KEYS = 3;
+
+    private final Shell shell;
+    private final ClusterConnection connection;
+
+    MissingKeyHints(Shell shell, ClusterConnection connection) {
+        this.shell = shell;
+        this.connection = connection;
+    }
+
+    /** Creates the error for a key that does not exist. On a terminal, its hint lists similar keys. */
+    public UserException keyNotFoundError(byte[] key, Result result) {
+        String keyHint = KeyTextCodec.notFoundHint(key);
+        String hint = keyHint != null ? keyHint : shell.console().isStderrTty() ? suggestSimilarKeys(key) : null;
+        return new UserException(
+                ExitCode.NOT_FOUND,
+                "Key " + KeyTextCodec.formatForMessage(key) + " not found (shard " + result.shardId() + ").",
+                hint);
+    }
+
+    /**
+     * Prints a hint if a scan found no keys and its prefix contains an invisible character or a wildcard.
+     *
+     * @param keyCount the number of keys that the scan found
+     */
+    public void printHintIfScanEmpty(long keyCount, String prefix) {
+        String hint = keyCount > 0 ? null : explainSuspiciousPrefix(prefix);
+        if (hint != null) {
+            shell.printInfo(noKeyMessage(prefix) + hint);
+        }
+    }
+
+    /** Like {@link #printHintIfScanEmpty}, but never leaves an empty list on a terminal unexplained. */
+    public void printNoteIfListEmpty(long keyCount, String prefix) {
+        if (keyCount == 0 && shell.console().isStdoutTty() && explainSuspiciousPrefix(prefix) == null) {
+            shell.printInfo(prefix.isEmpty() ? "There are no keys." : noKeyMessage(prefix) + ".");
+        }
+        printHintIfScanEmpty(keyCount, prefix);
+    }
+
+    private static String noKeyMessage(String prefix) {
+        return "No key begins with " + KeyTextCodec.formatForMessage(Bytes.fromText(prefix));
+    }
+
+    /** Returns the text that continues {@link #noKeyMessage}, or null if the prefix looks normal. */
+    private static @Nullable String explainSuspiciousPrefix(String prefix) {
+        String invisibleHint = InvisibleCharacters.describeIfPresent(prefix);
+        String literalPrefix = KeyTextCodec.prefixBeforeWildcard(prefix);
+        if (invisibleHint != null) {
+            return ": " + invisibleHint;
+        } else if (literalPrefix == null) {
+            return null;
+        }
+        return ". This takes a prefix, not a pattern"
+                + (literalPrefix.isEmpty()
+                        ? ". To list all keys, omit the prefix: kvctl keys"
+                        : ": " + CliText.commandForHint("keys", literalPrefix, ""));
+    }
+
+    private @Nullable String suggestSimilarKeys(byte[] key) {
+        try {
+            List<Response.Row> rows = connection.await(connection
+                    .scan(prefixForKeySuggestions(key), new byte[0], MAX_SIMILAR_KEYS, null)
+                    .rest());
+            return rows.isEmpty()
+                    ? null
+                    : "similar keys: "
+                            + String.join(
+                                    ", ",
+                                    rows.stream()
+                                            .map(row -> KeyTextCodec.quoteForCommand(row.key()))
+                                            .toList());
+        } catch (KvException | UserException e) {
+            return null; // A failure to look up similar keys for the hint must not hide the original error.
+        }
+    }
+
+    /**
+     * Returns the prefix in which to search for similar keys: the key up to its last separator, or else its first half.
+     */
+    private static byte[] prefixForKeySuggestions(byte[] key) {
+        for (int i = key.length - 1; i > 0; i--) {
+            if (key[i] == ':' || key[i] == '/' || key[i] == '.') {
+                return Arrays.copyOf(key, i + 1);
+            }
+        }
+        return Arrays.copyOf(key, Math.max(1, key.length / 2));
+    }
+}

@@ -1,0 +1,43 @@
+package kvctl.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import kvctl.cli.core.shell.ClientHints;
+import kvctl.protocol.ErrorHint;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests that the hints of the Java client recommend only what the failed command can do. */
+final class ClientHintsTest {
+    private static String format(ErrorHint.Kind kind, String key, boolean hasOptions) {
+        KvException error = new KvException(
+                        KvException.Code.UNKNOWN, KvException.Outcome.UNKNOWN, "", null, RequestId.parse("1-2-3"))
+                .withHint(new ErrorHint(kind, key, List.of("leave out --read")))
+                .because("cause");
+        return new ClientHints(option -> hasOptions, "repeat").format(error);
+    }
+
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "OTHER")
+    void optionIsRecommendedOnlyIfCommandHasIt(ErrorHint.Kind kind) {
+        assertThat(format(kind, "k", true)).contains(" --").endsWith("\ncause");
+        assertThat(format(kind, "k", false))
+                .doesNotContain("--")
+                .contains("kvctl ")
+                .endsWith("\ncause");
+    }
+
+    @Test
+    void nodeOptionIsNamedSoThatScanAcceptsIt() {
+        assertThat(format(ErrorHint.Kind.ASK_OTHER_NODE, null, true)).contains("leave out --from-node\n");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"a\\x0ab", "abc..."})
+    void keyThatIsNotShownExactlyBecomesPlaceholder(String key) {
+        assertThat(format(ErrorHint.Kind.CHECK_WRITE, key, false)).isEqualTo("check: kvctl get KEY\ncause");
+    }
+}

@@ -1,0 +1,35 @@
+package kvctl.protocol;
+
+import java.io.Serializable;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The hint of a failed request.
+ *
+ * @param kind what the first line advises, so that a command can word it with its own options
+ * @param key the key to check as messages display it, or null
+ */
+public record ErrorHint(Kind kind, @Nullable String key, List<String> lines) implements Serializable {
+    /** The kinds of advice whose wording depends on the command. */
+    public enum Kind {
+        /** Repeat a write if it has a request id, or check its outcome. */
+        CHECK_WRITE,
+        ALLOW_OLDER_DATA,
+        ASK_OTHER_NODE,
+        /** Advice that suits every command. */
+        OTHER
+    }
+
+    /** Returns a hint that suits every command, which is empty if the text is null. */
+    public static ErrorHint of(@Nullable String text) {
+        return new ErrorHint(Kind.OTHER, null, text == null ? List.of() : List.of(text));
+    }
+
+    public ErrorHint withLine(String line) {
+        List<String> all = new ArrayList<>(lines);
+        all.add(line);
+        return new ErrorHint(kind, key, List.copyOf(all));
+    }
+}
