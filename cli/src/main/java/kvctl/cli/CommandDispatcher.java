@@ -40,6 +40,8 @@ public final class CommandDispatcher implements CommandRunner {
     /** The faults that nemesis (random fault injection) runs have injected since this dispatcher was created. */
     private final FaultLog faultLog = new FaultLog();
 
+    private @Nullable HelpSearch helpSearch;
+
     /**
      * Creates a dispatcher for the given session.
      *
@@ -137,7 +139,7 @@ public final class CommandDispatcher implements CommandRunner {
             // Ignore other parse errors: the typographic dash is the error to report first.
         }
         CommandLine command = tree.getSubcommands().getOrDefault(String.valueOf(findCommandName(args)), tree);
-        UsageErrorHandler errors = new UsageErrorHandler(shell);
+        UsageErrorHandler errors = new UsageErrorHandler(shell, this::helpSearch);
         UserException dashError = errors.typographicDashError(command, arg, problem, List.of(args));
         return errors.handleParseException(new CommandLine.ParameterException(command, problem, dashError), args);
     }
@@ -180,8 +182,39 @@ public final class CommandDispatcher implements CommandRunner {
             cachedTreeFor(args).parseArgs(args);
             return 0;
         } catch (CommandLine.ParameterException e) {
-            return shell.errorReporter().report(new UsageErrorHandler(shell).toUserException(e, List.of(args)));
+            return shell.errorReporter().report(new UsageErrorHandler(shell, this::helpSearch).toUserException(e, List.of(args)));
         }
+    }
+
+    @Override
+    public @Nullable UserException findUnknownCommand(String... typed) {
+        CommandTable.CommandInfo row = CommandTable.lookup(typed);
+        // Most lines of a long script are writes, which take less time than the parser would.
+        if (row != null && !row.name().equals("expect") && CommandTable.subcommandsOf(row.name()).isEmpty()) {
+            return null;
+        }
+        String[] args = resolveSynonyms(typed);
+        try {
+            CommandLine.ParseResult command = ExecutionStrategy.lastCommandOf(cachedTreeFor(args).parseArgs(args));
+            boolean isHelp = ((RootCommand) command.commandSpec().root().userObject()).isHelpRequested();
+            if (isHelp || !command.commandSpec().name().equals("expect")) {
+                return null;
+            }
+            List<String> operands = command.matchedPositionalValue(0, List.<String>of());
+            return findUnknownCommand(CommandLineExecutor.stripPastedPrompt(
+                    operands.subList(0, Math.max(0, operands.size() - 1)).toArray(String[]::new)));
+        } catch (CommandLine.ParameterException e) {
+            return UsageErrorHandler.isUnknownCommand(e)
+                    ? new UsageErrorHandler(shell, this::helpSearch).toUserException(e, List.of(args))
+                    : null;
+        }
+    }
+
+    private HelpSearch helpSearch() {
+        if (helpSearch == null) {
+            helpSearch = new HelpSearch(this);
+        }
+        return helpSearch;
     }
 
     @Override
@@ -314,7 +347,7 @@ public final class CommandDispatcher implements CommandRunner {
                 }
             }
         }
-        UsageErrorHandler errors = new UsageErrorHandler(shell);
+        UsageErrorHandler errors = new UsageErrorHandler(shell, this::helpSearch);
         root.setExpandAtFiles(false)
                 .setCaseInsensitiveEnumValuesAllowed(true)
                 .setUsageHelpAutoWidth(false)

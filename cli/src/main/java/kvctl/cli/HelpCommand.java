@@ -91,7 +91,8 @@ final class HelpCommand implements Callable<Integer> {
             if (next == null) {
                 String suggestion =
                         TypoSuggestions.suggestCommand(shell, command, name, CommandSynonyms.findAdvice(names));
-                throw UserException.usage("Unknown command '" + name + "'." + suggestion, "kvctl help");
+                String found = new HelpSearch(commands).suggestCommands(names, name, !suggestion.isEmpty());
+                throw UserException.usage("Unknown command '" + name + "'." + suggestion, found == null ? "kvctl help" : found);
             }
             command = next.getCommandSpec();
         }

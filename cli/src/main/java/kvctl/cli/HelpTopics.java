@@ -148,6 +148,10 @@ final class HelpTopics {
 
     private HelpTopics() {}
 
+    static boolean isTerm(String word) {
+        return GLOSSARY_TERMS.stream().anyMatch(term -> term.matches(word));
+    }
+
     /**
      * Prints the help text for a topic. A glossary term may be given in the plural.
      *

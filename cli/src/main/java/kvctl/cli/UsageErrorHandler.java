@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Supplier;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
@@ -37,9 +38,23 @@ final class UsageErrorHandler
     private static final String DOUBLE_DASH_HINT = "A key or value that begins with - goes after --";
 
     private final Shell shell;
+    private final Supplier<HelpSearch> helpSearch;
 
-    UsageErrorHandler(Shell shell) {
+    UsageErrorHandler(Shell shell, Supplier<HelpSearch> helpSearch) {
         this.shell = shell;
+        this.helpSearch = helpSearch;
+    }
+
+    /** Returns whether a parse error is caused by an unknown command or subcommand, and makes the command line fail. */
+    static boolean isUnknownCommand(ParameterException error) {
+        CommandSpec root = error.getCommandLine().getCommandSpec().root();
+        List<String> unmatched = root.commandLine().getUnmatchedArguments();
+        if (unmatched.isEmpty()
+                && error instanceof UnmatchedArgumentException e
+                && !e.getCommandLine().getSubcommands().isEmpty()) {
+            unmatched = e.getUnmatched();
+        }
+        return !unmatched.isEmpty() && !looksLikeOption(unmatched.get(0)) && !((RootCommand) root.userObject()).isHelpRequested();
     }
 
     @Override
@@ -203,6 +218,8 @@ final class UsageErrorHandler
     private UserException unmatchedArgumentError(
             CommandLine command, String arg, @Nullable String escapedLine, String helpHint, List<String> args) {
         String name = command.getCommandName();
+        CommandSynonyms.Advice advice = CommandSynonyms.findAdvice(args);
+        boolean hasHint = advice != null && advice.hint() != null;
         if (arg.startsWith("-") && arg.length() > 1) {
             List<String> optionNames = new ArrayList<>();
             command.getCommandSpec().options().forEach(option -> optionNames.addAll(List.of(option.names())));
@@ -215,15 +232,20 @@ final class UsageErrorHandler
             if (escapedLine == null && takesKeysOrValues(command.getCommandSpec()) && !arg.startsWith("--")) {
                 dashHint = " " + DOUBLE_DASH_HINT + ".";
             }
-            return UserException.usage("Unknown option '" + arg + "'." + dashHint, helpHint);
+            String found = hasHint ? null : HelpSearch.suggestOptions(command.getCommandSpec(), args, arg);
+            return UserException.usage("Unknown option '" + arg + "'." + dashHint, found == null ? helpHint : found);
         }
-        CommandSynonyms.Advice advice = CommandSynonyms.findAdvice(args);
-        boolean hasHint = advice != null && advice.hint() != null;
         if (!command.getSubcommands().isEmpty()) {
             String suggestion = TypoSuggestions.suggestCommand(shell, command.getCommandSpec(), arg, advice);
+            boolean isUnknownRequired = !suggestion.isEmpty() || command.getParent() != null;
+            String found = hasHint
+                    ? helpHint
+                    : advice != null && advice.command() != null
+                            ? helpSearch.get().showExample(args, advice.command())
+                            : helpSearch.get().suggestCommands(args, arg, isUnknownRequired);
             return UserException.usage(
                     "Unknown command '" + arg + "'" + describeLookalikeChar(arg) + "." + suggestion,
-                    suggestion.isEmpty() || hasHint ? helpHint : null);
+                    found == null && suggestion.isEmpty() ? helpHint : found);
         }
         return UserException.usage(
                 "Too many arguments for '" + name + "': '" + arg + "'.",

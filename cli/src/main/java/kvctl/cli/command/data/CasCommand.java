@@ -26,7 +26,7 @@ import picocli.CommandLine.Spec;
  */
 @Command(
         name = "cas",
-        header = "Store a value only if the key is still at a given version (compare and set).",
+        header = "Store a value only if the key is still at a given version (compare-and-swap).",
         description = "%nVersion 0 means that the key must not exist. On a conflict nothing changes, the exit code is"
                 + " 7, and the message shows the key's current version. Your own program (cluster up --program) has"
                 + " no versions, so VERSION is then the value that the key must have.",

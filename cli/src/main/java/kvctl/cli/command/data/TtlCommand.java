@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
 /** Implements {@code kvctl ttl}, which shows or sets the time to live of a key. */
 @Command(
         name = "ttl",
-        header = "Show or set a key's TTL (time to live): the time until it expires.",
+        header = "Show or set a key's TTL (time to live): the time until it expires, like a lease.",
         description = "%nA TTL is the time until a key expires and is deleted. A key has none unless you set one, here"
                 + " or with 'put --ttl'; 'persist' removes it.%n%nPiped, it prints the remaining seconds, rounded up, or none; -o json has milliseconds."
                 + " Setting a TTL gives the key a new version. A key never expires early, but an outage can"

@@ -26,7 +26,7 @@ enum LinkFaultType {
                     "  Hold back both directions:",
                     "    kvctl clog n1-n2")),
     DROP(
-            "Drop some of the messages on links.",
+            "Drop some of the messages on links (packet loss).",
             List.of(
                     "  Drop 10 percent of the messages to and from n2:",
                     "    kvctl drop n2 10%%",

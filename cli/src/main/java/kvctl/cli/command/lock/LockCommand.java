@@ -31,7 +31,7 @@ import picocli.CommandLine.Spec;
  */
 @Command(
         name = "lock",
-        header = "Run a program while holding a lock, so that only one runs at a time.",
+        header = "Run a program while holding a lock (a mutex, like flock), so that only one runs at a time.",
         customSynopsis = "kvctl lock [OPTIONS] NAME -- COMMAND...",
         description = "%nWaits for the lock, runs COMMAND, renews the lock until COMMAND exits, releases it, and"
                 + " returns the exit code of COMMAND. COMMAND receives the fencing token in KVCTL_LOCK_TOKEN, and the"

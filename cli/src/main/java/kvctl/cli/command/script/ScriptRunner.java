@@ -26,6 +26,7 @@ import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
 
 /**
@@ -35,6 +36,9 @@ import picocli.CommandLine.ITypeConverter;
 public final class ScriptRunner {
     /** Exit codes from this value upwards indicate termination by a signal. */
     private static final int MIN_SIGNAL_EXIT_CODE = 128;
+
+    /** Limits the errors about a file that is not a script at all. */
+    private static final int MAX_UNKNOWN_COMMANDS = 50;
 
     private final Shell shell;
     private final CommandRunner commands;
@@ -132,6 +136,11 @@ public final class ScriptRunner {
                 try (Reader decoder = new TextDecoder(Files.newInputStream(path))) {
                     decoder.transferTo(Writer.nullWriter());
                 }
+                // Under expect-error, the caller may rely on the lines before the one that fails.
+                boolean isChecked = !options.keepGoing() && !options.dryRun() && !shell.errorReporter().isMuted();
+                if (isChecked && reportUnknownCommands(file, path)) {
+                    return firstFailureCode;
+                }
             }
             try (InputStream in = Files.newInputStream(path)) {
                 runCommandsFromReader(file, openReader(in));
@@ -142,6 +151,40 @@ public final class ScriptRunner {
             reportReadFailure(file, e);
         }
         return firstFailureCode;
+    }
+
+    /** Reports the unknown commands in a file without running any command, and returns whether there are any. */
+    private boolean reportUnknownCommands(String source, Path path) throws IOException {
+        int count = 0;
+        try (BufferedReader lines = openReader(Files.newInputStream(path))) {
+            CommandReader reader = new CommandReader(lines);
+            for (CommandReader.ParsedCommand next = reader.next();
+                    next != null && count < MAX_UNKNOWN_COMMANDS && !shell.isCancelled();
+                    next = reader.next()) {
+                shell.setScriptPosition(ScriptPosition.forCommand(source, next));
+                UserException error = findUnknownCommand(next.parsed());
+                if (error != null) {
+                    reportFailure(error);
+                    count++;
+                }
+            }
+        } finally {
+            shell.setScriptPosition(null);
+        }
+        if (count > 0 && !shell.settings().outputFormat().isJson()) {
+            shell.printInfo((count < MAX_UNKNOWN_COMMANDS ? "" : "The check stopped after " + count + " errors. ")
+                    + "No command in " + source + " was run.");
+        }
+        return count > 0;
+    }
+
+    private @Nullable UserException findUnknownCommand(Tokenizer.TokenizedLine line) {
+        String[] args = CommandLineExecutor.stripPastedPrompt(line.args());
+        // A pasted line such as "kvctl status; kvctl get a" is split into its commands only when it runs.
+        boolean mayBeSplit = List.of(args).contains("kvctl") && Stream.of(args).anyMatch(arg -> arg.endsWith(";"));
+        return line.state() != Tokenizer.LineState.COMPLETE || args.length == 0 || mayBeSplit
+                ? null
+                : commands.findUnknownCommand(args);
     }
 
     private void reportReadFailure(String source, IOException e) {

@@ -60,6 +60,11 @@ public final class DoctorCommand implements Callable<Integer> {
     private static final int CHECK_WIDTH = 14;
     private static final int MIN_TEXT_WIDTH = 30;
 
+    /** A terminal of 24 lines also shows the command and the next prompt. */
+    private static final int MAX_REPORT_LINES = 22;
+
+    private static final List<String> MAIN_CHECKS = List.of("nodes", "groups", "domains");
+
     private final Shell shell;
 
     public DoctorCommand(Shell shell) {
@@ -196,8 +201,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
     void printFindings(List<DoctorFinding> findings) {
         if (shell.isTableOutput()) {
-            // The problems come last, so that they do not scroll out of a small terminal.
-            findings.stream().sorted(Comparator.comparing(DoctorFinding::level)).forEach(this::printWrappedFinding);
+            printReport(findings);
             return;
         }
         try (RowWriter rows = shell.openRowWriter(
@@ -212,8 +216,29 @@ public final class DoctorCommand implements Callable<Integer> {
         }
     }
 
-    /** Prints one finding as wrapped text, because a table would truncate its sentences at the edge of the terminal. */
-    private void printWrappedFinding(DoctorFinding finding) {
+    /**
+     * Prints the problems, then the warnings, then the passed checks. If that would scroll the first lines out of a
+     * small terminal, most passed checks are only named.
+     */
+    private void printReport(List<DoctorFinding> findings) {
+        List<DoctorFinding> shown = new ArrayList<>(findings);
+        shown.sort(Comparator.comparing(DoctorFinding::level).reversed());
+        List<DoctorFinding> minor = shown.stream()
+                .filter(each -> each.level() == DoctorFinding.Level.OK && !MAIN_CHECKS.contains(each.check()))
+                .toList();
+        int lineCount = shown.stream().mapToInt(each -> formatFinding(each).size()).sum();
+        if (shell.console().isStdoutTty() && lineCount > MAX_REPORT_LINES && minor.size() > 1) {
+            shown.removeAll(minor);
+            String names = String.join(", ", minor.stream().map(DoctorFinding::check).toList());
+            String details = "For details, run '" + shell.settings().commandPrefix() + " doctor -o tsv'.";
+            shown.add(new DoctorFinding(DoctorFinding.Level.OK, "other checks", null, names + ".", details));
+        }
+        shown.forEach(each -> formatFinding(each).forEach(shell.console()::println));
+    }
+
+    /** Wraps one finding, because a table would truncate its sentences at the edge of the terminal. */
+    private List<String> formatFinding(DoctorFinding finding) {
+        List<String> lines = new ArrayList<>();
         Console console = shell.console();
         Color color = switch (finding.level()) {
             case OK -> Color.GREEN;
@@ -225,7 +250,7 @@ public final class DoctorCommand implements Callable<Integer> {
                         + TextWidth.padOrTruncate(finding.check(), CHECK_WIDTH);
         String indent = " ".repeat(LEVEL_WIDTH + CHECK_WIDTH);
         for (String line : escapeAndWrap(finding.text())) {
-            console.println(prefix + line);
+            lines.add(prefix + line);
             prefix = indent;
         }
         if (finding.advice() != null) {
@@ -233,8 +258,9 @@ public final class DoctorCommand implements Callable<Integer> {
                             shell.isRepl()
                                     ? finding.advice().replace(shell.settings().commandPrefix() + " ", "")
                                     : finding.advice())
-                    .forEach(line -> console.println(indent + console.colorize(Color.CYAN, line)));
+                    .forEach(line -> lines.add(indent + console.colorize(Color.CYAN, line)));
         }
+        return lines;
     }
 
     /**

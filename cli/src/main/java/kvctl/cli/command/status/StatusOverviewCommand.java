@@ -16,7 +16,7 @@ import picocli.CommandLine.Command;
 /** The {@code status} command, which prints the state of a cluster's nodes and groups as the nodes report it. */
 @Command(
         name = "status",
-        header = "Show the cluster's nodes and groups, as the nodes themselves report them.",
+        header = "Inspect the cluster's nodes and groups, as the nodes themselves report them.",
         description = "%nThe first table has a line for each node, the second one for each group of nodes that"
                 + " share data. The group 'controller' stores no keys; it records which group has which"
                 + " shard. The last lines say which keys are available, what is wrong, and how to undo it."

@@ -1,6 +1,8 @@
 package kvctl.cli.core.shell;
 
 import java.util.OptionalInt;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 
 /**
@@ -30,6 +32,10 @@ public interface CommandRunner {
      * error.
      */
     int validateArguments(String... args);
+
+    /** Returns the error that the arguments would cause if they name an unknown command, and otherwise null. */
+    @Nullable
+    UserException findUnknownCommand(String... args);
 
     /**
      * Runs the commands in a script file and echoes each one. Returns 0, or the exit code of the command that failed.

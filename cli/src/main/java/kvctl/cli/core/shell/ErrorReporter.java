@@ -52,6 +52,10 @@ public final class ErrorReporter {
         muted = on;
     }
 
+    public boolean isMuted() {
+        return muted;
+    }
+
     /** Returns whether a write of the running command has taken effect or may still do so. */
     public boolean mayHaveTakenEffect() {
         return mayHaveTakenEffect;

@@ -130,8 +130,7 @@ public final class CommandSynonyms {
             expire * # ~ ttl $1 $2s
             pexpire * # ~ ttl $1 $2ms
             expire|pexpire|pttl ~ ttl
-            multi|exec|begin|transaction ~ txn
-            flock|mutex ~ lock
+            multi|exec|begin ~ txn
             dbsize|count = scan --count
             dump = export
             export -f|--file = export --out
@@ -148,7 +147,6 @@ public final class CommandSynonyms {
             list|ls|show|describe keys|shards|faults|migrations|clusters|checkpoints|lessons = $0
             list . ? for keys: kvctl scan; for nodes: kvctl status; for clusters: kvctl cluster list
             list|ls|dir = scan
-            find|range ~ scan
             nodes|member|members|group|groups|replicas|leader|leaders|endpoint . = status
             nodes|member|members = node
             groups = group
@@ -175,7 +173,6 @@ public final class CommandSynonyms {
             freeze|suspend = pause
             unpause|unfreeze = resume
             disconnect = isolate
-            split ~ partition
             latency|lag = delay
             slow * * = delay $1 $2
             fault|faults list|ls|show|status = faults

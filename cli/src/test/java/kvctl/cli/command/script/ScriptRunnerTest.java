@@ -182,6 +182,55 @@ final class ScriptRunnerTest extends FakeNodeTestBase {
     }
 
     @Test
+    void allUnknownCommandsInFileAreReportedBeforeFirstLineRuns() throws IOException {
+        Path file = writeScript("put a 1\nptu a 2\n\ncluster stauts\nexpect gte a 1\n-o json frob status\n$ get a\n");
+        assertThat(kv.run("-f", file.toString())).isEqualTo(2);
+        assertThat(kv.err())
+                .contains(file + ":2:1: Unknown command 'ptu'. Did you mean 'put'?")
+                .contains(file + ":4:9: Unknown command 'stauts'. Did you mean 'status'?")
+                .contains(file + ":5:8: Unknown command 'gte'. Did you mean 'get'?")
+                .contains(file + ":6:9: Unknown command 'frob'.")
+                .contains(file + ":7:1: '$' is not part of the command.")
+                .endsWith("No command in " + file + " was run.\n");
+        assertThat(kv.run("get", "a")).isEqualTo(3);
+    }
+
+    @Test
+    void fileThatIsNoScriptGetsLimitedNumberOfErrors() throws IOException {
+        assertThat(kv.run("-f", writeScript("xyzzy\n".repeat(500)).toString())).isEqualTo(2);
+        assertThat(kv.err()).contains(":50:1: ", "The check stopped after 50").doesNotContain(":51:1: ");
+    }
+
+    @Test
+    void keepGoingAndStandardInputRunLinesBeforeUnknownCommand() throws IOException {
+        String script = "append a x\nptu a 2\n";
+        assertThat(kv.run("--keep-going", "-f", writeScript(script).toString())).isEqualTo(2);
+        kv.setInput(script);
+        assertThat(kv.run()).isEqualTo(2);
+        assertOutput(0, "xx", "get", "a");
+    }
+
+    @Test
+    void linesThatOnlyResembleUnknownCommandsStillRun() throws IOException {
+        Path failing = writeScript("put b 1\nptu b 2\n");
+        Path file = writeScript("""
+                SET a 'one
+                two'
+                expect-error USAGE frob
+                frob --help
+                cluster frob -h
+                kvctl version; kvctl version
+                -e 'echo a'
+                expect --timeout 5s echo frob frob
+                expect-error USAGE run '%s'
+                expect read b 1
+                run '%s'
+                """.formatted(failing, writeScript("put c 1\n")));
+        assertThat(kv.run("-f", file.toString())).as(kv.err()).isZero();
+        assertOutput(0, "1", "get", "c");
+    }
+
+    @Test
     void echoOptionPrintsCommandsToStandardError() {
         assertThat(kv.run("--echo", "-e", "echo hello")).isZero();
         assertThat(kv.out()).isEqualTo("hello\n");

@@ -296,6 +296,24 @@ final class DoctorCommandTest {
     }
 
     @Test
+    void problemsComeFirstOnTerminal() {
+        permissionProblems = List.of(new FileFlaw(false, "/var/lib/kvctl", "root", "kvctl"));
+        TestConsole terminal = new TestConsole();
+        terminal.simulateTerminal();
+        assertThat(renderFindings(terminal, OutputFormat.AUTO)).startsWith("problem  folders");
+    }
+
+    @Test
+    void longReportOnlyNamesPassedChecksToFitSmallTerminal() {
+        permissionProblems = List.of(
+                new FileFlaw(false, "/var/lib/kvctl/a", "root", "kvctl"),
+                new FileFlaw(false, "/var/lib/kvctl/b", "root", "kvctl"));
+        TestConsole terminal = new TestConsole();
+        terminal.simulateTerminal();
+        assertThat(renderFindings(terminal, OutputFormat.AUTO).lines()).hasSizeLessThanOrEqualTo(22).anyMatch(line -> line.startsWith("ok       other checks  links, disk,"));
+    }
+
+    @Test
     void findingsWrapOnTerminalAndAreRowsInTsvAndJson() {
         permissionProblems = List.of(new FileFlaw(false, "/var/lib/kvctl/my \u001b[2Jmap", "root", "kvctl"));
         TestConsole terminal = new TestConsole();

@@ -1,0 +1,227 @@
+package kvctl.cli;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.CommandTable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+
+/**
+ * A full-text search of the help, which turns an unknown command or option into examples of the commands that were
+ * probably meant. A word counts more the rarer it is and the more prominent its place in a command's help. Building the
+ * index loads every command, so only error paths may use this class.
+ */
+final class HelpSearch {
+    private static final double NAME_WEIGHT = 6;
+    private static final double SUMMARY_WEIGHT = 4;
+    private static final double EXAMPLE_WEIGHT = 2.5;
+    private static final double DESCRIPTION_WEIGHT = 2;
+    private static final double OPTION_WEIGHT = 1;
+
+    private static final int MAX_RESULTS = 3;
+    private static final int MAX_QUERY_WORDS = 6;
+    private static final int MIN_PREFIX_LENGTH = 5;
+    private static final double MIN_SHARE_OF_BEST_SCORE = 0.6;
+    private static final Set<String> STOP_WORDS =
+            Set.of("and", "are", "for", "from", "kvctl", "not", "that", "the", "this", "what", "who", "with");
+
+    /** An example from the help, whose command line does not include the program name. */
+    private record Example(String caption, String line) {}
+
+    /** The help of one command, with the weight of each word stem in it. */
+    private record Page(String name, Map<String, Double> weights, List<Example> examples) {
+        void index(double weight, String... texts) {
+            stems(String.join(" ", texts)).forEach(stem -> weights.merge(stem, weight, Math::max));
+        }
+
+        double weightOf(String stem) {
+            double best = weights.getOrDefault(stem, 0.0);
+            for (Map.Entry<String, Double> each : weights.entrySet()) {
+                if (isLongPrefix(stem, each.getKey()) || isLongPrefix(each.getKey(), stem)) {
+                    best = Math.max(best, each.getValue() / 2);
+                }
+            }
+            return best;
+        }
+    }
+
+    private final CommandRunner commands;
+    private final Map<String, Page> pages = new LinkedHashMap<>();
+
+    HelpSearch(CommandRunner commands) {
+        this.commands = commands;
+        addSubcommands(commands.commandTree().getCommandSpec());
+        for (HelpTopics.Term term : HelpTopics.GLOSSARY_TERMS) {
+            Page page = pages.get(term.command().replaceFirst("^help ", ""));
+            page.index(SUMMARY_WEIGHT, term.name(), String.join(" ", term.aliases()));
+            page.index(OPTION_WEIGHT, term.meaning());
+        }
+    }
+
+    private void addSubcommands(CommandSpec parent) {
+        parent.subcommands().values().forEach(child -> {
+            CommandSpec command = child.getCommandSpec();
+            Page page = new Page(nameOf(command), new HashMap<>(), findExamples(command));
+            page.index(parent.parent() == null ? NAME_WEIGHT : SUMMARY_WEIGHT, page.name());
+            page.index(SUMMARY_WEIGHT, command.usageMessage().header());
+            page.index(DESCRIPTION_WEIGHT, command.usageMessage().description());
+            page.examples().forEach(example -> page.index(EXAMPLE_WEIGHT, example.caption()));
+            command.positionalParameters().forEach(each -> page.index(OPTION_WEIGHT, each.description()));
+            command.options().stream()
+                    .filter(option -> !option.inherited() && !option.hidden())
+                    .forEach(option -> page.index(OPTION_WEIGHT, textOf(option)));
+            pages.put(page.name(), page);
+            addSubcommands(command);
+        });
+    }
+
+    /** Returns the examples that work both in a system shell and in the REPL, and that skip no confirmation. */
+    private static List<Example> findExamples(CommandSpec command) {
+        List<Example> examples = new ArrayList<>();
+        String caption = null;
+        for (String text : command.usageMessage().footer()) {
+            String line = text.replace("%%", "%").strip().replaceFirst("^kvctl ", "");
+            if (!text.startsWith("    ")) {
+                caption = line;
+            } else if (caption != null
+                    && (line + " ").startsWith(nameOf(command) + " ")
+                    && !line.replaceAll("'[^']*'", "").matches(".*([|&;<>$]|--yes).*")) {
+                examples.add(new Example(caption, line));
+                caption = null;
+            }
+        }
+        return examples;
+    }
+
+    /**
+     * Returns a hint with examples of the commands that match best, or null if none matches.
+     *
+     * @param args the command line, whose global options the examples keep
+     * @param unknown the argument that was rejected
+     * @param isUnknownRequired whether a command matches only if its help mentions {@code unknown}
+     */
+    @Nullable
+    String suggestCommands(List<String> args, String unknown, boolean isUnknownRequired) {
+        List<String> unknownStems = stems(unknown);
+        List<String> words = args.subList(indexOfCommand(args), args.size());
+        List<String> query = Stream.concat(Stream.of(unknown), words.stream().filter(word -> word.matches("[-a-zA-Z]+")))
+                .flatMap(word -> stems(word + " " + resolveSynonym(word)).stream())
+                .distinct()
+                .limit(MAX_QUERY_WORDS)
+                .toList();
+        Map<String, Double> scores = new HashMap<>();
+        for (String stem : query) {
+            boolean isUnknown = unknownStems.contains(stem);
+            long matches = pages.values().stream().filter(page -> page.weightOf(stem) > 0).count();
+            double rarity = Math.log(1 + pages.size() / (1.0 + matches));
+            for (Page page : pages.values()) {
+                double weight = page.weightOf(stem);
+                // The other arguments may be keys or values, so they alone select a command only by its summary.
+                if (isUnknown ? weight > 0 : scores.containsKey(page.name()) || !isUnknownRequired && weight >= SUMMARY_WEIGHT) {
+                    scores.merge(page.name(), weight * rarity * (isUnknown ? 1 : 0.6), Double::sum);
+                }
+            }
+        }
+        List<Page> ranked = pages.values().stream()
+                .filter(page -> scores.containsKey(page.name()) && !page.examples().isEmpty())
+                .sorted(Comparator.comparingDouble(page -> -scores.get(page.name())))
+                .toList();
+        if (ranked.isEmpty()) {
+            return null;
+        }
+        double minScore = MIN_SHARE_OF_BEST_SCORE * scores.get(ranked.get(0).name());
+        Map<String, Example> examples = new LinkedHashMap<>();
+        ranked.stream()
+                .filter(page -> scores.get(page.name()) >= minScore)
+                .map(page -> selectExample(page, query))
+                .forEach(example -> examples.putIfAbsent(example.line(), example));
+        String more = HelpTopics.isTerm(unknown) ? unknown : ranked.get(0).name();
+        return examples.values().stream()
+                        .limit(MAX_RESULTS)
+                        .map(example -> format(example, args))
+                        .collect(Collectors.joining("\n"))
+                + "\nTo learn more: kvctl help " + more;
+    }
+
+    /** Returns a hint with the first example of a command, or null if it has none. */
+    @Nullable
+    String showExample(List<String> args, String command) {
+        List<Example> examples = pages.get(command).examples();
+        return examples.isEmpty() ? null : format(examples.get(0), args);
+    }
+
+    /** Returns a hint with the command's options that match an unknown one, or null if there are none. */
+    static @Nullable String suggestOptions(CommandSpec command, List<String> args, String unknown) {
+        List<String> query = stems(unknown.replaceFirst("(?s)=.*", ""));
+        List<String> lines = new ArrayList<>();
+        command.options().stream()
+                .filter(option -> !option.hidden() && !query.isEmpty() && stems(textOf(option)).containsAll(query))
+                .limit(MAX_RESULTS)
+                .forEach(option -> {
+                    lines.add(option.longestName() + (option.arity().max() > 0 ? " " + option.paramLabel() : "") + ": "
+                            + String.join(" ", option.description()).replaceFirst("\\. .*", "."));
+                    findExamples(command).stream()
+                            .filter(example -> (example.line() + " ").contains(" " + option.longestName() + " "))
+                            .findFirst()
+                            .ifPresent(example -> lines.add(format(example, args)));
+                });
+        return lines.isEmpty() ? null : String.join("\n", lines) + "\nTo learn more: " + ("kvctl help " + nameOf(command)).strip();
+    }
+
+    private String resolveSynonym(String word) {
+        CommandTable.CommandInfo command = word.startsWith("-") ? null : CommandTable.lookup(commands.resolveSynonyms(word));
+        return command == null ? "" : command.name();
+    }
+
+    /** Returns the first of the examples that contain the most words of the query, apart from the command's name. */
+    private static Example selectExample(Page page, List<String> query) {
+        List<String> name = stems(page.name());
+        return page.examples().stream()
+                .min(Comparator.comparingLong(example -> -stems(example.caption() + " " + example.line()).stream()
+                        .filter(stem -> query.contains(stem) && !name.contains(stem))
+                        .count()))
+                .orElseThrow();
+    }
+
+    private static String format(Example example, List<String> args) {
+        String program = ("kvctl " + CliText.joinForHint(args.subList(0, indexOfCommand(args)))).strip();
+        return example.caption() + " " + program + " " + example.line();
+    }
+
+    private static int indexOfCommand(List<String> args) {
+        return CommandTable.indexOfCommand(args.toArray(String[]::new));
+    }
+
+    private static String nameOf(CommandSpec command) {
+        return command.qualifiedName().replaceFirst("^kvctl ?", "");
+    }
+
+    private static String textOf(OptionSpec option) {
+        return option.longestName() + " " + String.join(" ", option.description());
+    }
+
+    private static boolean isLongPrefix(String prefix, String word) {
+        return prefix.length() >= MIN_PREFIX_LENGTH && word.startsWith(prefix);
+    }
+
+    /** Returns the distinct words of a text in lower case, without common English suffixes. */
+    private static List<String> stems(String text) {
+        return Arrays.stream(text.toLowerCase(Locale.ROOT).replace("%n", " ").split("[^a-z]+"))
+                .filter(word -> word.length() > 2 && !STOP_WORDS.contains(word))
+                .map(word -> word.replaceFirst("(?<=...)(ions?|ing|ed|es|e|(?<!s)s)$", ""))
+                .distinct()
+                .toList();
+    }
+}
