@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.core.shell.CommandRunner;
@@ -65,8 +66,15 @@ final class HelpSearch {
         addSubcommands(commands.commandTree().getCommandSpec());
         for (HelpTopics.Term term : HelpTopics.GLOSSARY_TERMS) {
             Page page = pages.get(term.command().replaceFirst("^help ", ""));
-            page.index(SUMMARY_WEIGHT, term.name(), String.join(" ", term.aliases()));
-            page.index(OPTION_WEIGHT, term.meaning());
+            if (page != null) {
+                page.index(SUMMARY_WEIGHT, term.name(), String.join(" ", term.aliases()));
+                page.index(OPTION_WEIGHT, term.meaning());
+            }
+        }
+        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
+            group.commands().stream()
+                    .filter(pages::containsKey)
+                    .forEach(name -> pages.get(name).index(OPTION_WEIGHT, group.name()));
         }
     }
 
@@ -82,7 +90,9 @@ final class HelpSearch {
             command.options().stream()
                     .filter(option -> !option.inherited() && !option.hidden())
                     .forEach(option -> page.index(OPTION_WEIGHT, textOf(option)));
-            pages.put(page.name(), page);
+            if (command.userObject() instanceof Callable) {
+                pages.put(page.name(), page);
+            }
             addSubcommands(command);
         });
     }
@@ -116,7 +126,7 @@ final class HelpSearch {
     String suggestCommands(List<String> args, String unknown, boolean isUnknownRequired) {
         List<String> unknownStems = stems(unknown);
         List<String> words = args.subList(indexOfCommand(args), args.size());
-        List<String> query = Stream.concat(Stream.of(unknown), words.stream().filter(word -> word.matches("[-a-zA-Z]+")))
+        List<String> query = Stream.concat(Stream.of(unknown), words.stream().filter(word -> word.matches("[-.a-zA-Z]+")))
                 .flatMap(word -> stems(word + " " + resolveSynonym(word)).stream())
                 .distinct()
                 .limit(MAX_QUERY_WORDS)
@@ -158,7 +168,7 @@ final class HelpSearch {
     /** Returns a hint with the first example of a command, or null if it has none. */
     @Nullable
     String showExample(List<String> args, String command) {
-        List<Example> examples = pages.get(command).examples();
+        List<Example> examples = pages.containsKey(command) ? pages.get(command).examples() : List.of();
         return examples.isEmpty() ? null : format(examples.get(0), args);
     }
 
