@@ -71,6 +71,10 @@ public record Lesson(
                     .flatMap(List::stream);
         }
 
+        Stream<String> commands() {
+            return actions.stream().filter(action -> action.matches("[$%] .*")).map(action -> action.substring(2));
+        }
+
         /** Returns the step's commands that inject a fault, without expanding their variables. */
         List<String> faultCommands() {
             return linesWithPrefix(actions, "$ ").stream()
@@ -159,11 +163,7 @@ public record Lesson(
 
     /** Returns the commands of all steps, without expanding their variables. */
     public List<String> commands() {
-        return steps.stream()
-                .flatMap(step -> step.actions().stream())
-                .filter(action -> action.matches("[$%] .*"))
-                .map(action -> action.substring(2))
-                .toList();
+        return steps.stream().flatMap(Step::commands).toList();
     }
 
     /** Returns whether any line of this lesson refers to the given variable. */

@@ -25,6 +25,7 @@ public final class LessonRunner {
     private final LessonEnvironment fixture;
     private LessonVariables variables;
     private StepExecutor executor;
+    private LessonLeader leader;
 
     /** The commands that undo the steps, but keep a group that has joined for the whole lesson. */
     private List<ClusterCommand> undoCommands = List.of();
@@ -94,6 +95,8 @@ public final class LessonRunner {
             addTemporaryGroupIfNeeded(cleanupCommands);
             variables = new LessonVariables(lesson, cluster, fixture);
             executor = new StepExecutor(lesson, cluster, fixture, variables, view, isStopped);
+            leader = new LessonLeader(lesson, cluster, variables);
+            view.setIdleTask(leader::restore);
             undoCommands = Stream.concat(lesson.cleanupCommands().stream(), Stream.of("delete {key}"))
                     .map(line -> bindCommand(line).command())
                     .toList();
@@ -141,6 +144,7 @@ public final class LessonRunner {
 
     private NavigationChoice runStep(int index) {
         Lesson.Step step = lesson.steps().get(index);
+        leader.restore();
         showNarration(step.narration());
         List<String> choices =
                 step.choices().stream().map(variables::expandInText).toList();
@@ -159,10 +163,14 @@ public final class LessonRunner {
         }
         if (!step.question().isEmpty()) {
             restoreIfChanged(index);
+            leader.restore();
         }
         performStep(index);
         if (isStopped.getAsBoolean()) {
             return NavigationChoice.QUIT;
+        }
+        if (!step.explanation().isEmpty()) {
+            leader.restore();
         }
         if (!step.question().isEmpty()) {
             revealAnswer(step.correctChoice(), choices, reply.guess());
@@ -203,6 +211,7 @@ public final class LessonRunner {
             executor.perform(lesson.steps().get(index), true);
         }
         if (!isStopped.getAsBoolean()) {
+            leader.onStepPerformed(lesson.steps().get(index));
             fixture.recordExpectedState();
         }
     }
@@ -227,7 +236,11 @@ public final class LessonRunner {
         cluster.shardMap(); // Some assertions compare with the first shard map that is fetched after a cleanup.
         variables.renewRequestId();
         fixture.setSlowMotionFactor(fixture.defaultSlowMotionFactor());
-        lesson.steps().subList(0, stepCount).forEach(step -> executor.perform(step, false));
+        leader.reset();
+        for (Lesson.Step step : lesson.steps().subList(0, stepCount)) {
+            executor.perform(step, false);
+            leader.onStepPerformed(step);
+        }
         fixture.recordExpectedState();
         view.showRestoring(false);
     }

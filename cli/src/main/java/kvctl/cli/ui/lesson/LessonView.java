@@ -61,6 +61,9 @@ public interface LessonView {
     /** Shows a multiple-choice question and waits for the user's guess. */
     QuestionReply askQuestion(String question, List<String> choices);
 
+    /** Sets a task that a view with a live picture runs regularly, on the lesson's thread, while it waits for the user. */
+    default void setIdleTask(Runnable task) {}
+
     /** Returns whether the user has run a command that may have changed the cluster since the last call. */
     default boolean takeUserExperiment() {
         return false;

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -18,12 +19,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class WebLessonView implements LessonView {
     private static final int MAX_REQUESTS = 3;
+    private static final long IDLE_INTERVAL_MS = 1_000;
     private static final AtomicInteger LAST_QUESTION_ID = new AtomicInteger();
 
     private final Lesson lesson;
     private final Consumer<String> slides;
     private final BlockingQueue<String> replies = new ArrayBlockingQueue<>(2);
 
+    private Runnable idleTask = () -> {};
     private String visualizationId = "";
     private int step;
     private String text = "One moment …";
@@ -108,6 +111,11 @@ final class WebLessonView implements LessonView {
     }
 
     @Override
+    public void setIdleTask(Runnable task) {
+        idleTask = task;
+    }
+
+    @Override
     public boolean takeUserExperiment() {
         return hasUserExperiment.getAndSet(false);
     }
@@ -173,7 +181,15 @@ final class WebLessonView implements LessonView {
             publishSlide();
         }
         try {
-            return isStopped ? "" : replies.take();
+            while (!isStopped) {
+                String reply = replies.poll(IDLE_INTERVAL_MS, TimeUnit.MILLISECONDS);
+                if (reply != null) {
+                    return reply;
+                } else if (!isFrozen && !hasUserExperiment.get()) {
+                    idleTask.run();
+                }
+            }
+            return "";
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             isStopped = true;
