@@ -305,6 +305,12 @@ public final class BrowserPage implements AutoCloseable {
         callDevToolsMethod("Emulation.setDeviceMetricsOverride", size.formatted(width, height, deviceScale));
     }
 
+    /** Emulates a touch device, which zooms out to fit a page that is wider than its screen. */
+    public void resizeAsMobileDevice(int width, int height) {
+        String size = "{\"width\":%d,\"height\":%d,\"deviceScaleFactor\":1,\"mobile\":true}";
+        callDevToolsMethod("Emulation.setDeviceMetricsOverride", size.formatted(width, height));
+    }
+
     /** Emulates the user's preferred color scheme, either {@code light} or {@code dark}. */
     public void setColorScheme(String scheme) {
         callDevToolsMethod(

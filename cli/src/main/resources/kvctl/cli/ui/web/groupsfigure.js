@@ -2,6 +2,7 @@ import {describeRequest, drawArrow} from './clientfigure.js';
 import {formatCount, textWidth, truncate} from './drawing.js';
 import {drawMigrationLogs, listCommittedEntries} from './logsfigure.js';
 import {select, shardsView} from './picture.js';
+import {isUnobserved} from './scene.js';
 import {SLOT_COUNT, hashSlot} from './shardmodel.js';
 import {PHASES} from './shardpanel.js';
 
@@ -117,7 +118,7 @@ function drawController(layer, controller, context) {
   controller.nodes.slice(0, 5).forEach((node, i) =>
     drawNode(layer, {...controller, colour: 'cold'}, node, {x: x + nodesX + i * step, y: y + height / 2, r: Math.max(15, height / 2 - 4)}, context));
   layer.put('controllerState', 'text', {class: `end ${controller.problem ? 'bad strong' : 'soft'}`, x: x + width - padding, y: textY, style: fontSize(font.medium)},
-    controller.problem || 'available');
+    controller.problem || controller.note || 'available');
 }
 
 function drawGroup(layer, group, {x, y}, context) {
@@ -127,7 +128,8 @@ function drawGroup(layer, group, {x, y}, context) {
   layer.put(`symbol${id}`, 'path', {class: `shape ${colour}`, d: shape(x + name.x - 0.73 * font.large, y + name.y - font.large / 3, 0.4 * font.large)});
   layer.put(`name${id}`, 'text', {class: `tinted strong ${colour}`, x: x + name.x, y: y + name.y, style: fontSize(font.large)},
     truncate(group.name, name.width, font.large, 700));
-  layer.put(`problem${id}`, 'text', {class: `bad strong ${problemAt.anchor}`, x: x + problemAt.x, y: y + problemAt.y, style: fontSize(font.small)}, problem);
+  layer.put(`problem${id}`, 'text', {class: `${problem ? 'bad strong' : 'soft'} ${problemAt.anchor}`, x: x + problemAt.x, y: y + problemAt.y,
+    style: fontSize(font.small)}, problem || group.note);
   const step = Math.min(nodes.step, nodes.width / group.nodes.length);
   group.nodes.forEach((node, i) => {
     const position = {x: x + box.width - 8 - (group.nodes.length - i - 0.5) * step, y: y + nodes.y, r: Math.min(nodes.radius, step * 0.45)};
@@ -140,7 +142,7 @@ function drawGroup(layer, group, {x, y}, context) {
 function drawNode(layer, group, node, {x, y, r}, {frame, scene, layout: {font, isCompact}}) {
   const reported = frame.nodes.find(each => each.id === node.id);
   const isLeader = node.name === group.leader;
-  const state = node.isDown ? reported?.state ?? 'down' : isLeader ? 'leader' : '';
+  const state = node.isDown ? reported?.state ?? 'down' : isLeader ? 'leader' : isUnobserved(reported) ? reported.condition : '';
   const name = `node${group.id}/${node.id}`;
   const element = layer.put(name, 'g', {class: `node ${group.colour} ${node.isDown ? 'down' : isLeader ? 'leads' : ''}`, tabindex: 0, role: 'button',
     'aria-label': `${node.name}: ${state || 'follower'} in ${group.name}`});
@@ -166,7 +168,7 @@ function describeShard(shard, move, group, {figure, frame}) {
     return {...common, share: 1, state: 'frozen', kind: 'blocked'};
   } else if (group === shard.server) {
     const value = figure && shard.keys === 1 ? findLessonValue(shard, group, frame) : '';
-    return {...common, value, share: 1, state: group.problem ? 'unavailable' : 'serving', kind: group.problem ? 'blocked' : ''};
+    return {...common, value, share: 1, state: group.problem ? 'unavailable' : group.note || 'serving', kind: group.problem ? 'blocked' : ''};
   }
   return move?.phase ? {...common, share: 1, state: 'old copy', kind: 'copy'} : move && {...common, share: 0, state: 'moved', kind: 'gone'};
 }

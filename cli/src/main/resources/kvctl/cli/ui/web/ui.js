@@ -5,6 +5,7 @@ import {closeMenu, openMenu} from './menu.js';
 import {current, displayedScene, seek, isPaused, onSelect, pauseAtLatest} from './picture.js';
 import {beforeCommand, runCommand} from './run.js';
 import './samplewrites.js';
+import {isUnobserved} from './scene.js';
 import {post, source} from './server.js';
 
 /** The interactive controls of the web UI, which read-only viewers do not get: context menus, the command line and lessons. */
@@ -44,9 +45,9 @@ $('shell').onsubmit = event => {
   }
 };
 
-/** Returns whether a fault is active or a node is not up. */
+/** Returns whether a fault is active or a node is known not to be up. */
 function isBroken({faults, nodes}) {
-  return faults.length > 0 || nodes.some(node => !['up', 'older'].includes(node.state));
+  return faults.length > 0 || nodes.some(node => !isUnobserved(node) && !['up', 'older'].includes(node.state));
 }
 $('mend').onclick = () => runCommand('mend');
 $('slow').onclick = () => runCommand(current()?.moment.slow > 1 ? 'slow off' : 'slow');

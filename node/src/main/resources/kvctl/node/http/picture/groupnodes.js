@@ -1,6 +1,6 @@
 // @ts-check
 import {Layer, formatCount, truncate, termClass, textBox, textWidth} from './drawing.js';
-import {INACTIVE_STATES, activeFollowers, linkRules, termAt} from './scene.js';
+import {INACTIVE_STATES, activeFollowers, isUnobserved, linkRules, termAt} from './scene.js';
 
 /** @import {Box, Circle, Layout, Member, Message, NodePosition, Point, PutChild, Scene, SelectHandler} from "./scene.js" */
 
@@ -324,6 +324,9 @@ function describeRole(scene, node, isInactive, isCurrentLeader, lostVotes) {
     /** @type {Record<string, string>} */
     const reasons = {paused: 'process is frozen', silent: 'requests time out', new: 'never started', starting: 'loading its data'};
     return [node.state === 'silent' ? node.condition : node.state, reasons[node.state] ?? 'not running'];
+  }
+  if (isUnobserved(node)) {
+    return [node.condition, ''];
   }
   if (!replica) {
     return node.state === 'unseen' ? ['unknown', 'click for its page'] : ['no replica yet', ''];

@@ -1,8 +1,10 @@
 import {Layer, createSvgElement} from './drawing.js';
+import {FAULTY_CONDITIONS, isUnobserved} from './scene.js';
 import {element} from './shardpanel.js';
 
 /** The overview of a cluster: a grid with a column for each node and a row for each group, above the throughput chart. */
 const compactNumber = new Intl.NumberFormat('en', {notation: 'compact'});
+const LOST_CONDITIONS = new Set(['down', 'paused', 'not responding']);
 
 export class OverviewView {
   #table = element('table', '');
@@ -37,7 +39,8 @@ export class OverviewView {
     document.body.classList.add('overview');
     const groups = [...model.groups, model.controller].filter(Boolean);
     const isPartitioned = frame.sides.length > 1;
-    const sides = isPartitioned ? frame.sides : frame.domains ?? []; // Zones and hosts are labelled as the sides of a partition are.
+    // Zones and hosts are labelled as the sides of a partition are.
+    const sides = isPartitioned ? frame.sides : frame.domains?.map(domain => describeDomain(domain, frame)) ?? [];
     this.root.classList.toggle('partitioned', isPartitioned);
     const sideOf = ({id}) => [...sides, {nodes: [id]}].findIndex(side => side.nodes.includes(id)); // Nodes that do not respond come last.
     const nodes = frame.nodes.map(node => ({...node, name: scene.name(node.id)})).sort((one, other) => sideOf(one) - sideOf(other));
@@ -47,7 +50,7 @@ export class OverviewView {
     this.#summary.hidden = !frame.sentences.length;
     nodes.forEach((node, i) => {
       const state = node.condition === 'up' && node.faultKinds.length ? `${node.faultKinds[0]} fault` : node.condition;
-      update(this.#headings[i].lastChild, state === 'up' ? 'state' : 'state bad', state);
+      update(this.#headings[i].lastChild, state !== node.condition || FAULTY_CONDITIONS.has(state) ? 'state bad' : 'state', state);
       this.#headings[i].onclick = () => this.onSelect(this.#headings[i], {node});
     });
     groups.forEach((group, row) => {
@@ -61,7 +64,7 @@ export class OverviewView {
         update(cells[i].lastChild, 'lag', lag ? ` ${compactNumber.format(lag)} behind` : '');
       });
       update(shards, 'number', group.id ? String(group.shards) : '');
-      update(rate, `number ${group.problem ? 'bad' : ''}`, group.problem || (group.id ? group.rate.toLocaleString('en') : ''));
+      update(rate, `number ${group.problem ? 'bad' : ''}`, group.problem || group.note || (group.id ? group.rate.toLocaleString('en') : ''));
     });
   }
 
@@ -87,11 +90,15 @@ export class OverviewView {
     const headings = element('tr', '', header('col', 'group', 'group'), ...this.#headings.map(button => header('col', 'node', button)),
       header('col', 'number count', 'shards'), header('col', 'number rate', 'requests/s'));
     let column = 0;
-    for (const side of sides.slice(0, -1)) {
+    for (const side of sides) {
+      for (const row of [headings, ...rows]) {
+        side.nodes.forEach((id, i) => row.children[column + 1 + i].classList.toggle('lost', !!side.isLost));
+        row.children[column + side.nodes.length].classList.toggle('divided', side !== sides.at(-1));
+      }
       column += side.nodes.length;
-      [headings, ...rows].forEach(row => row.children[column].classList.add('divided'));
     }
-    const labels = sides.map(({nodes: members, text}) => Object.assign(header('col', 'side', element('div', '', text)), {colSpan: members.length, title: text}));
+    const labels = sides.map(({nodes: members, text, isLost}) =>
+      Object.assign(header('col', isLost ? 'side lost' : 'side', element('div', '', text)), {colSpan: members.length, title: text}));
     const columns = ['group', ...nodes.map(() => ''), 'count', 'rate'].map(name => element('col', name));
     const head = element('thead', '', sides.length > 0 && element('tr', '', element('td', ''), ...labels), headings);
     this.#table.replaceChildren(element('colgroup', '', ...columns), head, element('tbody', '', ...rows));
@@ -99,6 +106,13 @@ export class OverviewView {
     this.root.style.setProperty('--nodes', nodes.length);
     this.root.style.setProperty('--groups', groups.length);
   }
+}
+
+/** Marks a zone or host as lost if all its nodes are known to have failed, and adds that to its label. */
+function describeDomain(domain, frame) {
+  const conditions = [...new Set(frame.nodes.filter(node => domain.nodes.includes(node.id)).map(node => node.condition))];
+  const isLost = conditions.length > 0 && conditions.every(condition => LOST_CONDITIONS.has(condition));
+  return isLost ? {...domain, isLost, text: `${domain.text} is ${conditions.length > 1 ? 'lost' : conditions[0]}`} : domain;
 }
 
 function update(target, className, text) {
@@ -125,12 +139,12 @@ function describeReplica(node, group, frame, {committed, committedEarlier}) {
   if (!group.nodes.some(member => member.id === node.id)) {
     return {kind: 'none', role: ''};
   } else if (!node.responds) {
-    return {kind: 'down', role: node.condition};
+    return {kind: isUnobserved(node) ? 'unobserved' : 'down', role: node.condition};
   } else if (!replica) {
     return {kind: 'other', role: 'joining'};
   }
   const lag = replica.committed < committedEarlier ? Math.max(0, committed - replica.committed) : 0;
-  if (replica.role === 'leader' && node.id !== group.leaderId) {
+  if (replica.role === 'leader' && node.id !== group.leaderId && (group.leaderId || !group.note)) {
     return {kind: 'superseded', role: 'old leader', lag};
   }
   const {role} = replica;

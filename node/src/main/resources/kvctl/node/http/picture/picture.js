@@ -2,8 +2,8 @@ import {GroupView} from './group.js';
 import {REQUEST_ID_SUFFIX} from './grouplogs.js';
 import {OverviewView} from './overview.js';
 import {computeLayout, fitWindow} from './room.js';
-import {activeFollowers} from './scene.js';
-import {buildModel, describeAvailability} from './shardmodel.js';
+import {activeFollowers, isUnobserved} from './scene.js';
+import {buildModel, describeAvailability, neutralState} from './shardmodel.js';
 import {ShardsView} from './shards.js';
 import {TimelineView} from './time.js';
 import {formatCount, truncate, termClass} from './drawing.js';
@@ -252,7 +252,8 @@ function buildScene(frame) {
   const name = id => map.nodes.find(node => node.id === id)?.name ?? `node ${id}`;
   const activeGroup = map.groups.find(each => each.id === activeTab) ?? null;
   const members = (activeGroup?.nodes ?? []).map(id => frame.nodes.find(node => node.id === id)).filter(Boolean)
-    .map(node => ({...node, name: name(node.id), replica: node.replicas.find(each => each.group === activeTab)}));
+    .map(node => ({...node, name: name(node.id), replica: node.replicas.find(each => each.group === activeTab)}))
+    .map(node => isUnobserved(node) ? {...node, state: 'unknown', replica: undefined} : node);
   const leader = activeGroup && members.find(node => node.id === leaderOf(frame, activeTab)?.id);
   const rules = frame.faults.flatMap(fault => fault.rules.map(text => parseRule(fault.id, text)).filter(Boolean));
   const term = Math.max(0, ...members.map(node => node.replica?.term ?? 0));
@@ -373,12 +374,12 @@ export function showTab(id) {
   $('tabs').querySelector('[aria-current=true]')?.scrollIntoView({inline: 'nearest', block: 'nearest'});
 }
 
-function drawStatus(scene, [text, bad]) {
+function drawStatus(scene, [text, bad, isNeutral]) {
   $('state').textContent = text;
-  $('state').className = pausedIndex >= 0 ? 'past' : bad ? 'bad' : scene.hasNoRoles ? 'untold' : '';
+  $('state').className = pausedIndex >= 0 ? 'past' : bad ? 'bad' : isNeutral || scene.hasNoRoles ? 'untold' : '';
 }
 
-/** Returns a group's status text and whether the status is a problem. */
+/** Returns a group's status text, whether the status is a problem, and whether it is neutral. */
 function groupStatus(scene, frame) {
   const running = scene.members.filter(node => node.state === 'up').length;
   if (scene.traffic?.remarks.some(remark => remark.kind === 'raft')) {
@@ -390,6 +391,9 @@ function groupStatus(scene, frame) {
   const {group: {id, name: fullName}, leader, members} = scene;
   const name = truncate(fullName, 90, 17, 700);
   const quorum = frame.groups?.find(each => each.id === id); // Missing on a node's home page, which has only a partial view.
+  if (neutralState(quorum)) {
+    return [`${id ? name : 'the controller'}: ${quorum.state}`, false, true];
+  }
   if (quorum?.state === 'full') {
     return [`${id ? name : 'the controller'} is full: writes fail`, true];
   }

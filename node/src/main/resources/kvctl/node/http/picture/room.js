@@ -5,6 +5,7 @@
 const TOP = 58;
 const MIN_WIDE_WIDTH = 1100;
 const MAX_PHONE_PIXELS = 500;
+const MAX_SCROLLBAR_PIXELS = 24;
 const PHONE_WIDTH = 420;
 const LARGE_FONT_SIZE = 21; // It stays above 20 pixels if the panel of a lesson takes a few pixels from the drawing.
 let zoom = 1;
@@ -13,16 +14,19 @@ let scale = 1;
 
 /** Scales the root font size, and with it all text, to the window. */
 export function fitWindow() {
-  const pixels = innerWidth * devicePixelRatio;
+  // A phone zooms out while the page is too wide, as it is just after a rotation. innerWidth is then larger than the screen.
+  const {clientWidth, clientHeight} = document.documentElement;
+  const [width, height] = innerWidth > clientWidth + MAX_SCROLLBAR_PIXELS ? [clientWidth, clientHeight] : [innerWidth, innerHeight];
+  const pixels = width * devicePixelRatio;
   if (Math.abs(pixels - last.pixels) < 0.02 * pixels) { // Zooming keeps the width in device pixels; changing monitors does not.
     zoom *= devicePixelRatio / last.ratio;
   }
   last = {ratio: devicePixelRatio, pixels};
-  const isPhone = innerWidth <= MAX_PHONE_PIXELS && innerWidth < innerHeight;
-  scale = isPhone ? innerWidth / PHONE_WIDTH : zoom * Math.min(innerWidth / (innerWidth < 1.2 * innerHeight ? 640 : 1280), innerHeight / 720);
+  const isPhone = width <= MAX_PHONE_PIXELS && width < height;
+  scale = isPhone ? width / PHONE_WIDTH : zoom * Math.min(width / (width < 1.2 * height ? 640 : 1280), height / 720);
   document.body.classList.toggle('phone', isPhone);
   document.documentElement.style.fontSize = `${16 * scale}px`;
-  document.body.classList.toggle('narrow', innerWidth / scale < MIN_WIDE_WIDTH);
+  document.body.classList.toggle('narrow', width / scale < MIN_WIDE_WIDTH);
 }
 
 /** Computes the layout for a group of `nodeCount` nodes, or for the shards view if it is 0, and sets the SVG's viewBox. */

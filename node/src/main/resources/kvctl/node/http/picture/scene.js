@@ -28,7 +28,7 @@
  */
 
 /**
- * @typedef {{id: number, name: string, state: string, condition: string, replica?: Replica}} Member
+ * @typedef {{id: number, name: string, state: string, condition: string, responds?: boolean, replica?: Replica}} Member
  * @typedef {{id: string, verb: string, from: number, to: number, blocksLink: boolean, label: string}} LinkRule
  * @typedef {{id: number, type: string, from: number, to: number, sent: number, arrives: number, lost: number, fields: Record<string, string>}} Message
  * @typedef {{x: number, top: number, height: number, radius: number, radiusX: number, hasApex?: boolean, hasSideLabels?: boolean, fontSize?: number}} RingLayout
@@ -60,6 +60,18 @@
  */
 
 export const INACTIVE_STATES = new Set(['killed', 'stopped', 'died', 'new', 'down', 'paused', 'silent', 'starting']);
+
+/** The conditions in which a node is known to be impaired. Any other word, such as 'unknown', is shown but is not drawn as a fault. */
+export const FAULTY_CONDITIONS = new Set(['cut off', 'full', 'wiped', 'new', 'starting', 'paused', 'not responding', 'down']);
+
+/**
+ * Returns whether a node has not answered although it is not known to have failed.
+ *
+ * @param {{responds?: boolean, condition: string}} node
+ */
+export function isUnobserved({responds, condition}) {
+  return responds === false && !FAULTY_CONDITIONS.has(condition);
+}
 
 /**
  * @param {Replica | undefined} replica

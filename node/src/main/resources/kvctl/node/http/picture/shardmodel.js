@@ -1,7 +1,14 @@
 import {formatCount, groupStyle} from './drawing.js';
+import {isUnobserved} from './scene.js';
 
 /** Derives what the shards view shows from a shard map and a frame. A node's home page has frames without load and migrations. */
 export const SLOT_COUNT = 16384;
+const KNOWN_GROUP_STATES = new Set(['available', 'electing a leader', 'full', 'no majority']);
+
+/** Returns a group's state if it says neither that the group works nor that it fails, such as 'unknown', and otherwise ''. */
+export function neutralState(diagnosis) {
+  return !diagnosis || KNOWN_GROUP_STATES.has(diagnosis.state) ? '' : diagnosis.state;
+}
 
 /** Returns a key's hash slot, as Shards.hashSlot does: the CRC16 of the key or of its {tag}. */
 export function hashSlot(key) {
@@ -26,15 +33,16 @@ export function buildModel(map, frame, leaderOf) {
     const diagnosis = frame.groups?.find(each => each.id === id);
     const leaderId = diagnosis ? diagnosis.leader : leaderOf(id)?.id;
     const isKnown = !!frame.groups || frame.nodes.some(node => node.replicas.some(replica => replica.group === id));
+    const note = neutralState(diagnosis);
+    const hasProblem = diagnosis && !note && diagnosis.state !== 'available' && (!diagnosis.leader || diagnosis.state === 'full');
     return {
       id, name, ...groupStyle(name), shards: 0, keys: 0, bytes: 0, rate: 0,
       leaderId,
       leader: leaderId ? nodeName(leaderId) : null,
       isKnown,
-      problem: diagnosis ? (diagnosis.leader && diagnosis.state !== 'full' ? '' : diagnosis.state) : isKnown && !leaderId ? 'no leader' : '',
-      nodes: nodes.map(nodeId => ({
-        id: nodeId, name: nodeName(nodeId), isDown: !['up', 'older', 'unseen'].includes(frame.nodes.find(node => node.id === nodeId)?.state),
-      })),
+      note,
+      problem: hasProblem ? diagnosis.state : !diagnosis && isKnown && !leaderId ? 'no leader' : '',
+      nodes: nodes.map(nodeId => ({id: nodeId, name: nodeName(nodeId), isDown: isDown(frame.nodes.find(node => node.id === nodeId))})),
     };
   });
   const groups = all.filter(group => group.id !== 0);
@@ -60,6 +68,10 @@ export function buildModel(map, frame, leaderOf) {
   };
 }
 
+function isDown(node) {
+  return !node || !isUnobserved(node) && !['up', 'older', 'unseen'].includes(node.state);
+}
+
 /** Returns the busiest shard and its share of the requests, if it has at least a quarter of them and thrice the load of any other shard. */
 function findHotShard(shards) {
   const [first, second] = shards.toSorted((one, other) => other.rate - one.rate);
@@ -72,14 +84,18 @@ export function describeProblem({problem}) {
   return `${problem.startsWith('no ') ? 'has' : 'is'} ${problem}`;
 }
 
-/** Returns the text for the page header, and whether it reports a problem. */
+/** Returns the text for the page header, whether it reports a problem, and whether it is neutral. */
 export function describeAvailability({map, shards, groups, controller, hasLoad}) {
   const available = shards.filter(shard => shard.isAvailable).length;
   if (available < shards.length) {
-    return [`${groups.every(group => group.isKnown) ? '' : 'at most '}${available} of ${formatCount(shards.length, 'shard')} available`, true];
+    return [`${groups.every(group => group.isKnown && !group.note) ? '' : 'at most '}${available} of ${formatCount(shards.length, 'shard')} available`, true];
   }
   if (controller?.problem) {
     return [`the controller ${describeProblem(controller)}`, true];
+  }
+  const note = groups.find(group => group.note && group.shards)?.note;
+  if (note) {
+    return [`${shards.filter(shard => shard.server?.note === note).length} of ${formatCount(shards.length, 'shard')}: ${note}`, false, true];
   }
   if (!groups.every(group => group.isKnown) || !hasLoad && shards.some(shard => shard.target)) { // One node cannot tell.
     return [`${formatCount(shards.length, 'shard')} · configuration ${map.number}`, false];

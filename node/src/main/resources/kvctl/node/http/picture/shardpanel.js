@@ -35,7 +35,7 @@ export function describeGroups({groups, hasLoad, hotShard}) {
     element('span', 'counts', formatCount(group.shards, 'shard'), hasLoad && ` · ${formatCount(group.keys, 'key')}`,
       hasLoad && element('span', 'size', ` · ${formatBytes(group.bytes)}`)),
     bar(size(group) / largest),
-    element('span', 'rate', group.problem || (hasLoad && `${formatCount(group.rate, 'request')}/s`))));
+    element('span', 'rate', group.problem || group.note || (hasLoad && `${formatCount(group.rate, 'request')}/s`))));
 }
 
 export function describeKey({shards}, key, slot) {
@@ -44,7 +44,7 @@ export function describeKey({shards}, key, slot) {
   }
   const {id, server, move} = shards[Math.floor(slot * shards.length / SLOT_COUNT)];
   const home = !server ? move ? 'frozen: clients wait' : 'no group has it' :
-    server.problem ? `${server.name}: ${server.problem}` : server.leader ? `${server.name}, leader ${server.leader}` : server.name;
+    server.problem || server.note ? `${server.name}: ${server.problem || server.note}` : server.leader ? `${server.name}, leader ${server.leader}` : server.name;
   return [element('p', '', `${hashTag(key) ? 'tag ' : ''}hashes to slot ${formatNumber(slot)}`), element('p', '', `in shard ${id}`),
     element('p', `home ${server && !server.problem ? server.colour : 'bad'}`, home)];
 }

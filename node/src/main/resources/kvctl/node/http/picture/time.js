@@ -3,6 +3,10 @@ import {Layer, formatCount, truncate, termClass, textWidth} from './drawing.js';
 /** Draws the event log and the throughput chart, which shows how the events affected clients. */
 const SPAN_MS = 60_000;
 const FAULT_DEDUP_WINDOW_MS = 2_000; // All nodes report a fault within this time; a later report is a new fault.
+const MARKER_MERGE_WINDOW_MS = 1_500;
+const RECOVERED_STATES = {up: 'back', older: 'back', starting: 'starting'};
+const FAULTY_STATES = {silent: 'not responding', paused: 'paused', killed: 'killed', stopped: 'stopped', died: 'down', down: 'down', new: 'down',
+  full: 'full', wiped: 'wiped'};
 const LEFT = 24;
 const CHART_TOP = 528;
 const CHART_HEIGHT = 148;
@@ -152,29 +156,47 @@ export class TimelineView {
     this.#drawMarkers(layer, scene, x, left + textWidth(chartTitle(scene), 17, 700) + 14, right - textWidth(now, 17, 700) - 14);
   }
 
-  /** Draws the event markers, newest first. A label goes to the right or left of its line, and is omitted if it would overlap another. */
-  #drawMarkers(layer, scene, x, minX, end) {
+  /** Draws the event markers. Where labels compete, faults come first, then new leaders, then recoveries, and the newest of each kind. */
+  #drawMarkers(layer, scene, x, minX, maxX) {
     const {at} = scene;
     const lastReportedAt = new Map();
-    const markers = this.events.filter(event => event.at > at - SPAN_MS && event.at <= at)
-      .map(event => toMarker(scene, event, lastReportedAt)).filter(Boolean)
-      .filter((each, i, all) => !i || each.text !== all[i - 1].text || each.at > all[i - 1].at + 1500);
-    let maxX = end;
-    for (let i = markers.length - 1; i >= 0; i--) {
-      const {at: when, text, kind} = markers[i];
+    const markers = mergeMarkers(this.events.filter(event => event.at > at - SPAN_MS && event.at <= at)
+      .map(event => toMarker(scene, event, lastReportedAt)).filter(Boolean));
+    const rank = ({kind}) => kind === 'bad' ? 0 : kind === 'plain' ? 2 : 1;
+    const taken = []; // The [left, right] of each label, including its line.
+    for (const {at: when, text, kind} of markers.sort((one, other) => rank(one) - rank(other) || other.at - one.at)) {
       const markerX = x(when);
-      const labelWidth = textWidth(text, 16) + 6;
-      const before = Math.max(minX, i > 0 ? x(markers[i - 1].at) + 4 : 0);
-      const from = markerX + 6 + labelWidth <= maxX ? markerX + 6 : markerX - labelWidth >= before && markerX <= maxX + 4 ? markerX - labelWidth : -1;
+      const width = textWidth(text, 16) + 6;
+      // A line below the chart's title or its current rate stays short, and a fault's label goes next to that text.
+      const anchor = kind === 'bad' ? Math.max(minX, Math.min(maxX, markerX)) : markerX;
+      const span = [[anchor, anchor + width], [anchor - width, anchor]]
+        .find(([left, right]) => left >= minX && right <= maxX && taken.every(other => right + 4 <= other[0] || left - 4 >= other[1]));
       const name = `${when}${text}`;
       const put = layer.childrenOf(layer.put(name, 'g', {class: `mark ${kind}`}), name);
-      put('line', {x1: markerX, x2: markerX, y1: from < minX ? 562 : 538, y2: BOTTOM});
-      if (from >= minX) {
-        put('text', {x: from, y: 550}, text);
+      put('line', {x1: markerX, x2: markerX, y1: span && anchor === markerX ? 538 : 562, y2: BOTTOM});
+      if (span) {
+        taken.push(span);
+        put('text', {x: span[0] === anchor ? anchor + 6 : span[0], y: 550}, text);
       }
-      maxX = Math.min(maxX, markerX - 4, from < minX ? maxX : from - 6);
     }
   }
+}
+
+/** Joins consecutive markers that repeat a text, or that report the same state of several nodes, such as those of a zone. */
+function mergeMarkers(markers) {
+  const merged = [];
+  for (const marker of markers) {
+    const last = merged.at(-1);
+    const isClose = last && marker.at <= last.at + MARKER_MERGE_WINDOW_MS;
+    if (isClose && marker.state && marker.state === last.state) {
+      last.names = [...new Set([...last.names, ...marker.names])];
+      const subject = last.names.length > 3 ? formatCount(last.names.length, 'node') : truncate(last.names.join(', '), 160, 16);
+      last.text = last.names.length > 1 ? `${subject} ${last.state}` : last.text;
+    } else if (!isClose || marker.text !== last.text) {
+      merged.push(marker);
+    }
+  }
+  return merged;
 }
 
 /** Returns the smallest round number that is at least `rate`, and whose half is round too. */
@@ -222,12 +244,14 @@ function describeGroupEvent(scene, event, nodeName, isSlow) {
   }
 }
 
+function describeState(state) {
+  return RECOVERED_STATES[state] ?? FAULTY_STATES[state] ?? state;
+}
+
 /** Describes a node state change or a fault. Every node reports the same fault, so duplicates return null. */
 function describeNodeEvent(scene, event, nodeName, lastReportedAt) {
   if (event.kind === 'state') {
-    return {up: `${nodeName} is back`, older: `${nodeName} is back`, silent: `${nodeName} is not responding`, paused: `${nodeName} is paused`,
-      starting: `${nodeName} is starting`}[event.text] ??
-      `${nodeName} is ${event.text === 'killed' ? 'killed' : event.text === 'stopped' ? 'stopped' : 'down'}`;
+    return `${nodeName} is ${describeState(event.text)}`;
   }
   const before = lastReportedAt.get(event.kind + event.text) ?? 0;
   lastReportedAt.set(event.kind + event.text, event.at);
@@ -268,6 +292,9 @@ function toMarker(scene, event, lastReportedAt) {
     return null;
   }
   const text = ['state', 'fault', 'healed'].includes(event.kind) ? describeNodeEvent(scene, event, nodeName, lastReportedAt) : null;
-  const good = event.kind === 'healed' || ['up', 'older', 'starting'].includes(event.text) || event.text.startsWith('slow ');
-  return text && {at: event.at, text: truncate(event.kind === 'healed' ? 'healed' : text, 220, 16), kind: good ? 'plain' : 'bad'};
+  const isFault = event.kind === 'state' ? event.text in FAULTY_STATES : event.kind === 'fault' && !event.text.startsWith('slow ');
+  return text && {
+    at: event.at, text: truncate(event.kind === 'healed' ? 'healed' : text, 220, 16), kind: isFault ? 'bad' : 'plain',
+    names: [nodeName], state: event.kind === 'state' && describeState(event.text),
+  };
 }
