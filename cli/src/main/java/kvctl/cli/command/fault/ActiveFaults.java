@@ -1,6 +1,9 @@
 package kvctl.cli.command.fault;
 
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -28,22 +31,31 @@ record ActiveFaults(List<Entry> entries, List<String> unresponsive, List<String>
      * @param command the command that reproduces the fault
      * @param remainingMs the time until the fault expires, or 0 if it does not expire
      * @param hits the number of messages and syncs affected, summed over all nodes
-     * @param nodes the nodes that enforce the fault
+     * @param reports the reports of the nodes that enforce the fault, by node name
      * @param rules the distinct rules from all nodes
      */
     record Entry(
-            String id, String command, long ageMs, long remainingMs, long hits, List<String> nodes, Set<Fault> rules) {}
+            String id,
+            String command,
+            long ageMs,
+            long remainingMs,
+            long hits,
+            Map<String, FaultStatus> reports,
+            Set<Fault> rules) {
+        List<String> nodes() {
+            return List.copyOf(reports.keySet());
+        }
+    }
 
     static ActiveFaults fetch(LiveClusterInfo resolver) {
-        Map<String, List<FaultStatus>> byId = new LinkedHashMap<>();
-        Map<String, List<String>> nodes = new LinkedHashMap<>();
+        Map<String, Map<String, FaultStatus>> byId = new LinkedHashMap<>();
         List<String> unresponsive = new ArrayList<>();
         List<String> paused = new ArrayList<>();
         for (Answer result : resolver.faultController().askAll(new Request.ListFaults())) {
             if (result.response() instanceof Response.FaultsReply reply) {
                 for (FaultStatus fault : reply.faults()) {
-                    byId.computeIfAbsent(fault.id(), id -> new ArrayList<>()).add(fault);
-                    nodes.computeIfAbsent(fault.id(), id -> new ArrayList<>()).add(result.node());
+                    byId.computeIfAbsent(fault.id(), id -> new LinkedHashMap<>())
+                            .put(result.node(), fault);
                 }
             } else if (result.isSilent()) {
                 unresponsive.add(result.node());
@@ -53,7 +65,7 @@ record ActiveFaults(List<Entry> entries, List<String> unresponsive, List<String>
             }
         }
         List<Entry> entries = new ArrayList<>();
-        byId.forEach((id, reports) -> entries.add(mergeReports(id, reports, nodes.get(id))));
+        byId.forEach((id, reports) -> entries.add(mergeReports(id, reports)));
         entries.sort((a, b) -> Long.compare(b.ageMs(), a.ageMs()));
         return new ActiveFaults(entries, unresponsive, paused);
     }
@@ -68,16 +80,19 @@ record ActiveFaults(List<Entry> entries, List<String> unresponsive, List<String>
                 "kvctl resume all; " + retryCommand);
     }
 
-    private static Entry mergeReports(String id, List<FaultStatus> reports, List<String> nodes) {
+    private static Entry mergeReports(String id, Map<String, FaultStatus> byNode) {
+        Collection<FaultStatus> reports = byNode.values();
         Set<Fault> rules = new LinkedHashSet<>();
         reports.forEach(report -> report.rules().forEach(rule -> rules.add(rule.fault())));
         return new Entry(
                 id,
-                reports.get(0).description(),
+                // A node that has missed the removal of a part has the oldest report, and the only complete one.
+                Collections.max(reports, Comparator.comparingLong(FaultStatus::ageMs))
+                        .description(),
                 reports.stream().mapToLong(FaultStatus::ageMs).max().orElse(0),
                 reports.stream().mapToLong(FaultStatus::leftMs).max().orElse(0),
                 reports.stream().mapToLong(FaultStatus::hits).sum(),
-                nodes,
+                byNode,
                 rules);
     }
 }

@@ -42,14 +42,12 @@ public final class HealFaultsCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
-        ActiveFaults before = ActiveFaults.fetch(resolver);
+        FaultHealer healer = new FaultHealer(resolver);
         List<String> nodes = new ArrayList<>();
         boolean healAll = args.isEmpty() || args.equals(List.of("all"));
-        List<String> ids = healAll ? List.of("") : selectIds(resolver, before, nodes);
-        List<ActiveFaults.Entry> healed = before.entries().stream()
-                .filter(entry -> healAll || ids.contains(entry.id()))
-                .toList();
-        List<String> unresponsive = resolver.faultController().heal(ids);
+        List<String> ids = healAll ? List.of("") : selectIds(resolver, healer.activeFaults(), nodes);
+        List<String> unresponsive = healer.heal(ids, nodes);
+        List<FaultHealer.Healed> healed = healer.healed();
         FaultReporter reporter = new FaultReporter(shell);
         if (!shell.isTableOutput()) {
             try (RowWriter rows = shell.openRowWriter(
@@ -68,7 +66,8 @@ public final class HealFaultsCommand implements Callable<Integer> {
                             : "There was no fault to heal on " + DiagnosisText.list(nodes, "or") + ".");
         }
         if (!unresponsive.isEmpty()) {
-            throw ActiveFaults.nodesTimedOutError(unresponsive, "kvctl heal");
+            throw ActiveFaults.nodesTimedOutError(
+                    unresponsive, nodes.isEmpty() ? "kvctl heal" : "kvctl heal " + String.join(" ", nodes));
         }
         if (shell.isTableOutput()) {
             reporter.printRemainingProblems();
@@ -76,7 +75,7 @@ public final class HealFaultsCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** Returns the ids of the faults that the arguments select, and adds the nodes that they name to {@code nodes}. */
+    /** Returns the ids of the faults that the arguments name, and adds the nodes that they name to {@code nodes}. */
     private List<String> selectIds(LiveClusterInfo resolver, ActiveFaults active, List<String> nodes) {
         LinkSelector selector = new LinkSelector(resolver);
         List<String> ids = new ArrayList<>();
@@ -93,10 +92,6 @@ public final class HealFaultsCommand implements Callable<Integer> {
                 throw new UserException(ExitCode.CONFLICT, "There is no " + kind + " '" + arg + "'.", "kvctl faults");
             }
         }
-        List<Integer> nodeIds = nodes.stream().map(resolver::nodeId).toList();
-        active.entries().stream()
-                .filter(entry -> nodeIds.stream().anyMatch(id -> NodeFaults.isFaultOf(id, entry.rules())))
-                .forEach(entry -> ids.add(entry.id()));
         return ids;
     }
 }

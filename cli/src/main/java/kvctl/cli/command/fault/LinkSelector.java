@@ -155,6 +155,10 @@ final class LinkSelector {
 
     /** Formats the links as compact expressions in the syntax that {@link #parse} accepts. */
     String format(Set<Link> links) {
+        return format(nodes, links);
+    }
+
+    static String format(List<String> nodes, Set<Link> links) {
         if (links.containsAll(linksBetween(nodes, nodes))) {
             return "all";
         }

@@ -2,14 +2,12 @@ package kvctl.cli.command.node;
 
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
-import kvctl.cli.command.fault.NodeFaults;
+import kvctl.cli.command.fault.FaultHealer;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.core.diagnosis.DiagnosisText;
@@ -20,14 +18,10 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
-import kvctl.cluster.RunningFaults;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.process.NodeProcessManager;
-import kvctl.cluster.view.NetworkPartitions;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.Fault;
-import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
@@ -197,19 +191,9 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
 
     private void removeFaults(List<CompletedRepair> repairs, boolean isAll, Predicate<String> isSelected) {
         LiveClusterInfo cluster = new LiveClusterInfo(shell);
-        RunningFaults faults = cluster.faultController();
-        List<Integer> nodeIds = cluster.nodeNames().stream()
-                .filter(isSelected)
-                .map(cluster::nodeId)
-                .toList();
-        Map<String, String> descriptions = new LinkedHashMap<>();
-        DiagnosisText.groupBy(faults.inForce(), FaultStatus::id).forEach((id, reports) -> {
-            List<Fault> rules = NetworkPartitions.linkBlockingRules(reports, true);
-            if (isAll || nodeIds.stream().anyMatch(nodeId -> NodeFaults.isFaultOf(nodeId, rules))) {
-                descriptions.put(id, reports.get(0).description());
-            }
-        });
-        List<String> unresponsive = faults.heal(isAll ? List.of("") : descriptions.keySet()).stream()
+        FaultHealer healer = new FaultHealer(cluster);
+        List<String> nodes = cluster.nodeNames().stream().filter(isSelected).toList();
+        List<String> unresponsive = healer.heal(isAll ? List.of("") : List.of(), nodes).stream()
                 .filter(isSelected)
                 .toList();
         if (!unresponsive.isEmpty()) {
@@ -219,7 +203,7 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
                             + " not respond and may still have faults.",
                     "kvctl restart " + String.join(" ", unresponsive) + " --at-once");
         }
-        descriptions.forEach((id, text) -> repairs.add(new CompletedRepair(id, "healed", text)));
+        healer.healed().forEach(fault -> repairs.add(new CompletedRepair(fault.id(), "healed", fault.command())));
     }
 
     /** Returns a description of the first reason why the cluster is unhealthy, or null if it is healthy. */

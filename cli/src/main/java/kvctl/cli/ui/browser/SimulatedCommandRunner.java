@@ -4,7 +4,9 @@ import static kvctl.cli.ui.browser.CommandArguments.usageError;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
@@ -12,6 +14,7 @@ import kvctl.cli.command.fault.NodeFaults;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
+import kvctl.cluster.FaultSpec;
 import kvctl.cluster.SlowMotion;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
@@ -225,28 +228,35 @@ abstract class SimulatedCommandRunner {
         cluster.injectFault("f" + ++lastFaultNumber, text, rules);
     }
 
-    /** Removes the faults with the given ids and those that affect the given nodes, or all if the list is empty. */
+    /** Removes the faults with the given ids and the given nodes' part of the others, or all if the list is empty. */
     private void healFaults(List<String> idsOrNodes) {
         List<String> activeIds = cluster.faults().stream().map(FaultStatus::id).toList();
         List<String> ids = new ArrayList<>(idsOrNodes.isEmpty() ? activeIds : List.of());
+        List<Integer> nodeIds = new ArrayList<>();
         for (String arg : idsOrNodes) {
             if (activeIds.contains(arg)) {
                 ids.add(arg);
             } else if (arg.matches("f[0-9]+")) {
                 throw usageError("There is no fault '" + arg + "'. 'heal' alone heals all.");
             } else {
-                for (int nodeId : parseNodeIds(List.of(arg))) {
-                    cluster.faults().stream()
-                            .filter(fault -> NodeFaults.isFaultOf(
-                                    nodeId,
-                                    fault.rules().stream()
-                                            .map(FaultStatus.Rule::fault)
-                                            .toList()))
-                            .forEach(fault -> ids.add(fault.id()));
-                }
+                nodeIds.addAll(parseNodeIds(List.of(arg)));
             }
         }
         ids.stream().distinct().forEach(cluster::healFault);
+        Map<Integer, String> names = new LinkedHashMap<>();
+        cluster.nodeIds().forEach(id -> names.put(id, joinNodeNames(List.of(id))));
+        for (FaultStatus fault : List.copyOf(cluster.faults())) {
+            List<Fault> rules =
+                    fault.rules().stream().map(FaultStatus.Rule::fault).toList();
+            FaultSpec rest = new NodeFaults(names)
+                    .split(fault.id(), new FaultSpec(fault.description(), rules), nodeIds)
+                    .remaining();
+            if (rest.rules().isEmpty()) {
+                cluster.healFault(fault.id());
+            } else if (rest.rules().size() < rules.size()) {
+                cluster.injectFault(fault.id(), rest.text(), rest.rules());
+            }
+        }
     }
 
     private void setSlowMotionFactor(int factor) {

@@ -184,7 +184,7 @@ final class ReplayableSimulationTest {
             cut n1;                   8;  heal n1
             cut n1 n2;                2;  heal n2
             delay n1 200ms;           8;  mend n1
-            partition n1 | n2 n3;     16; heal n1
+            partition n1 | n2 n3;     16; heal n1 n2 n3
             partition n1,n2 n3,n4,n5; 12; heal f1
             """)
     void faultsAndRepairsAcceptNodes(String fault, int ruleCount, String repair) {
