@@ -23,7 +23,7 @@ final class ClientHintsTest {
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "OTHER")
     void optionIsRecommendedOnlyIfCommandHasIt(ErrorHint.Kind kind) {
-        assertThat(format(kind, "k", true)).contains(" --").endsWith("\ncause");
+        assertThat(format(kind, "k", true)).containsAnyOf(" --", "client at k").endsWith("\ncause");
         assertThat(format(kind, "k", false))
                 .doesNotContain("--")
                 .contains("kvctl ")

@@ -50,7 +50,7 @@ final class ConsistencyIT {
     void C10_consistencyDemoShowsItsAnomalyAndCleansUp(String name, String step) throws Exception {
         KvctlRunner.CommandResult result = kvctl.run("demo", name).assertSuccess();
         assertThat(result.out()).matches("name\tshown\tms\treason\n" + name + "\ttrue\t\\d+\t\n");
-        assertThat(result.err()).containsPattern(step).contains("heal: isolate n");
+        assertThat(result.err()).containsPattern(step).contains("  heal\n");
         assertClusterUnchanged();
     }
 
@@ -69,7 +69,7 @@ final class ConsistencyIT {
     /** Starts a demo, sends it SIGTERM as soon as it has isolated a node, and returns its result. */
     private static KvctlRunner.CommandResult runAndInterruptDemo() throws Exception {
         KvctlRunner.RunningCommand running = kvctl.startCommand("demo", "lost-write");
-        await().atMost(Duration.ofSeconds(60)).until(() -> running.readStderr().contains("  isolate n"));
+        await().atMost(Duration.ofSeconds(60)).until(() -> running.readStderr().contains(" isolate n"));
         running.process().destroy();
         return running.awaitExit();
     }

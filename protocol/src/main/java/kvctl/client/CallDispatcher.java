@@ -328,8 +328,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         Call call = attempt.call;
         Result result = call.toResult(response, attempt.node);
         if (result.isStale() && call.watermark.isWatermarkNewerThanRead(result)) {
-            String message = "Its data is older than what this client has already seen.";
-            onRejected(attempt, new Response.Refused(Response.Code.TOO_OLD, message, 0));
+            onRejected(attempt, new Response.Refused(Response.Code.TOO_OLD, ClientErrors.BEHIND_SESSION, 0));
             return;
         }
         connections.advanceSessionWatermark(call.request, result);

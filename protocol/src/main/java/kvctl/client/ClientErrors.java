@@ -21,6 +21,8 @@ import org.jspecify.annotations.Nullable;
  * hint may say what to do next.
  */
 final class ClientErrors {
+    static final String BEHIND_SESSION = "Its data is older than what this client has already seen.";
+
     private static final int MAX_DISPLAYED_KEY_LENGTH = 40;
 
     private ClientErrors() {}
@@ -202,6 +204,16 @@ final class ClientErrors {
     private static KvException readNotServedError(Call call, long nowMs) {
         String prefix =
                 call.isPinnedToNode() ? "" : "No replica of shard " + call.shardId + " is as fresh as requested: ";
+        // Nodes have no separate code for a replica that has not reached the session's watermark.
+        if (call.lastRejection.endsWith(BEHIND_SESSION) || call.lastRejection.contains(" only at version ")) {
+            String node = call.lastRejection.substring(0, call.lastRejection.indexOf(": "));
+            String message = prefix + node
+                    + " is behind what this session has already written or read. Even a stale read sees the session's own writes. "
+                    + formatWaitTime(call, nowMs);
+            return KvException.notAppliedError(KvException.Code.TOO_OLD, message)
+                    .withHint(new ErrorHint(
+                            ErrorHint.Kind.USE_OTHER_CLIENT, node, List.of("a new client can read the old data")));
+        }
         // The rejection is prefixed with the node's name. Remove the duplicate if the node's own message also starts
         // with that name.
         String rejection = stripFinalPeriod(call.lastRejection).replaceFirst("^(\\S+): \\1 ", "$1 ");

@@ -9,15 +9,17 @@ import org.jspecify.annotations.Nullable;
  * The hint of a failed request.
  *
  * @param kind what the first line advises, so that a command can word it with its own options
- * @param key the key to check as messages display it, or null
+ * @param subject the key to check, as messages display it, or the node that is behind; null if there is none
  */
-public record ErrorHint(Kind kind, @Nullable String key, List<String> lines) implements Serializable {
+public record ErrorHint(Kind kind, @Nullable String subject, List<String> lines) implements Serializable {
     /** The kinds of advice whose wording depends on the command. */
     public enum Kind {
         /** Repeat a write if it has a request id, or check its outcome. */
         CHECK_WRITE,
         ALLOW_OLDER_DATA,
         ASK_OTHER_NODE,
+        /** Read with another client, because a replica has older data than this one has seen. */
+        USE_OTHER_CLIENT,
         /** Advice that suits every command. */
         OTHER
     }
@@ -30,6 +32,6 @@ public record ErrorHint(Kind kind, @Nullable String key, List<String> lines) imp
     public ErrorHint withLine(String line) {
         List<String> all = new ArrayList<>(lines);
         all.add(line);
-        return new ErrorHint(kind, key, List.copyOf(all));
+        return new ErrorHint(kind, subject, List.copyOf(all));
     }
 }

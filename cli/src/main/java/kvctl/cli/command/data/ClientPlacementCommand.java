@@ -19,7 +19,8 @@ import picocli.CommandLine.Parameters;
         header = "Place this client next to a node, so that faults on the node's links affect it, too.",
         description = "%nThis applies to later commands that read or write keys in this script or interactive"
                 + " shell: if the node is cut off from another node, so is the client. Cluster-wide"
-                + " commands, such as status, faults and heal, still reach every node.",
+                + " commands, such as status, faults and heal, still reach every node. 'client at' starts a new"
+                + " session, so its stale reads may miss your earlier writes.",
         footer = {
             "  Place the client next to n1 (in a script or the interactive shell):",
             "    client at n1",

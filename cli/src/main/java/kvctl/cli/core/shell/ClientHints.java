@@ -28,12 +28,17 @@ public record ClientHints(Predicate<String> hasOption, String repeat) {
         lines.set(
                 0,
                 switch (hint.kind()) {
-                    case CHECK_WRITE -> formatRetry(error) + formatCheck(hint.key());
+                    case CHECK_WRITE -> formatRetry(error) + formatCheck(hint.subject());
                     case ALLOW_OLDER_DATA -> hasOption.test("--read") ? lines.get(0) : SEE_STATUS;
                     // For scan, --from is the first key. Every command that reads from a chosen node accepts
                     // --from-node.
                     case ASK_OTHER_NODE ->
                         hasOption.test("--from-node") ? "another node may respond: leave out --from-node" : SEE_STATUS;
+                    case USE_OTHER_CLIENT ->
+                        hasOption.test("--from-node")
+                                ? "to see the old data, become another client with 'client at " + hint.subject()
+                                        + "' and read again; 'client anywhere' returns to this session"
+                                : SEE_STATUS;
                     case OTHER -> lines.get(0);
                 });
         return String.join("\n", lines);

@@ -80,10 +80,10 @@ public final class FaultFixture {
     }
 
     /** Heals the faults of a handle and logs the step. Test cases call this through {@link FaultHandle#heal}. */
-    void heal(FaultHandle handle) {
+    void heal(FaultHandle handle, String step) {
         healWithRetries(handle);
         faultHandles.remove(handle);
-        context.logStep("heal: %s", handle.description());
+        context.logStep("%s", step);
     }
 
     /** Heals each active fault of the handle, retrying because a busy node may miss the request. */

@@ -64,6 +64,11 @@ public final class FaultHandle {
     }
 
     public void heal() {
-        context.faults().heal(this);
+        heal("heal: " + description);
+    }
+
+    /** Heals the faults and logs the given text as the step. */
+    public void heal(String step) {
+        context.faults().heal(this, step);
     }
 }

@@ -400,22 +400,21 @@ public final class RaftGroupFixture {
     }
 
     public FaultHandle isolate(List<String> targets) {
-        return isolate(targets, "");
+        return isolate(targets, "isolate " + joinWithCommas(targets));
     }
 
     /**
      * Cuts each of the given nodes off from all other members of the group, optionally together with other faults.
      *
-     * @param details text to append to the logged step
+     * @param step the text that is logged
      * @param extraFaults faults that are injected before the links are cut and are healed together with them
      */
-    public FaultHandle isolate(List<String> targets, String details, FaultSpec... extraFaults) {
+    public FaultHandle isolate(List<String> targets, String step, FaultSpec... extraFaults) {
         List<FaultSpec> faults = new ArrayList<>(Arrays.asList(extraFaults));
         faults.add(createLinkCutFault(targets.stream()
                 .map(node -> new FaultSpec.Links(List.of(node), membersExcept(node)))
                 .toList()));
-        return context.faults()
-                .injectFaults("isolate " + joinWithCommas(targets), details, targets, faults.toArray(FaultSpec[]::new));
+        return context.faults().injectFaults(step, "", targets, faults.toArray(FaultSpec[]::new));
     }
 
     private FaultSpec createLinkCutFault(List<FaultSpec.Links> links) {

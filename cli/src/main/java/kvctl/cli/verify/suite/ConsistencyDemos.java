@@ -3,9 +3,7 @@ package kvctl.cli.verify.suite;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.verify.harness.CaseSkippedException;
 import kvctl.cli.verify.harness.ClusterRequirements;
@@ -22,8 +20,6 @@ import kvctl.protocol.Ack;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Fault;
 import kvctl.protocol.Freshness;
-import kvctl.protocol.Request;
-import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.text.Durations;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The demos of {@code kvctl demo}, each of which provokes an anomaly of a weaker consistency level on the running
  * cluster. A demo waits for conditions and never for a fixed time. If a request must reach an isolated leader before it
- * steps down but arrives too late, the demo tries again.
+ * steps down but arrives too late, the demo tries again. The commands that a demo prints work when typed in the REPL.
  */
 public final class ConsistencyDemos {
     private static final int MAX_ATTEMPTS = 10;
@@ -121,25 +117,30 @@ public final class ConsistencyDemos {
                 .orElse(fixture.membersExcept(leader).get(0));
         putWithQuorumAck(OLD_VALUE);
         // Use a separate client, because a client never reads a value older than its own writes.
-        KvClient reader = context.newClient(context.scaleHangTimeoutMs(SHORT_TIMEOUT_MS));
+        KvClient reader = context.newColocatedClient(follower, context.scaleHangTimeoutMs(SHORT_TIMEOUT_MS));
+        String staleRead = "get " + key + " --read stale --from " + follower;
         Reads reads = Reads.STALE.from(context.nodes().nodeId(follower));
         context.awaitCondition(
                 () -> OLD_VALUE.equals(valueText(readDemoKey(reader, reads))),
                 context.scaleHangTimeoutMs(SHORT_TIMEOUT_MS));
-        FaultHandle cut = fixture.isolate(List.of(follower), ": its group can't reach it, but clients can");
+        logResult(staleRead, readDemoKey(reader, reads), "up to date");
+        FaultHandle cut =
+                fixture.isolate(List.of(follower), formatStep("isolate " + follower, "only clients can reach it"));
         putWithQuorumAck(NEW_VALUE);
+        logCommand("client at " + follower, "a client that never saw " + NEW_VALUE);
         Result staleResult = readDemoKey(reader, reads);
         String maxStaleness = Durations.format(staleResult.relaxed().heardMs());
-        logResult("get " + key + " --read stale --from " + follower, staleResult, "up to " + maxStaleness + " old");
+        logResult(staleRead, staleResult, "up to " + maxStaleness + " old");
         context.assertCondition(
                 OLD_VALUE.equals(valueText(staleResult)), OLD_VALUE + " from " + follower, valueText(staleResult));
+        returnToFirstClient();
         readAndAssertValue(Reads.LINEARIZABLE, "get " + key, NEW_VALUE, "asked a majority");
-        cut.heal();
+        cut.heal("heal");
         context.awaitCondition(
                 () -> NEW_VALUE.equals(valueText(readDemoKey(reader, reads))),
                 context.scaleHangTimeoutMs(SHORT_TIMEOUT_MS));
         Result freshResult = readDemoKey(reader, reads);
-        logResult("get " + key + " --read stale --from " + follower, freshResult, "up to date again");
+        logResult(staleRead, freshResult, "up to date again");
         context.assertCondition(
                 NEW_VALUE.equals(valueText(freshResult)), NEW_VALUE + " from " + follower, valueText(freshResult));
     }
@@ -156,22 +157,23 @@ public final class ConsistencyDemos {
             // nodes.
             KvClient client = context.newColocatedClient(leader, context.scaleHangTimeoutMs(LONG_TIMEOUT_MS));
             readDemoKey(client, Reads.LINEARIZABLE);
-            client.setRequestTimeout(Duration.ofMillis(SHORT_TIMEOUT_MS));
-            CompletableFuture<Result> put = sendOnceNodeIsIsolated(
-                    client,
-                    context.nodes().nodeId(leader),
-                    () -> client.with(Ack.LEADER).putAsync(TestContext.toBytes(key), TestContext.toBytes(NEW_VALUE)));
-            cut = fixture.isolate(List.of(leader), ": for a moment it still acts as the leader");
-            Result response = context.await(put.exceptionally(error -> null), "put");
+            cut = isolateWithSlowClock(leader, "still acts as the leader");
+            logCommand("client at " + leader, "cut off together with " + leader);
+            Result response = context.await(
+                    client.with(Ack.LEADER)
+                            .putAsync(TestContext.toBytes(key), TestContext.toBytes(NEW_VALUE))
+                            .exceptionally(error -> null),
+                    "put");
             // The demo needs a response from the isolated leader, so try again if a new leader responded instead.
             accepted = response != null && response.node().equals(leader) ? response : null;
         }
         context.assertCondition(
                 accepted != null, "a response from a leader that is cut off", "none in " + MAX_ATTEMPTS + " tries");
         logResult("put " + key + " " + NEW_VALUE + " --ack leader", accepted, "only on " + accepted.node());
+        returnToFirstClient();
         fixture.awaitLeader(cut.injectedAtNs());
         readAndAssertValue(Reads.LINEARIZABLE, "get " + key, OLD_VALUE, "others never had " + NEW_VALUE);
-        cut.heal();
+        cut.heal("heal");
         Reads reads = Reads.LINEARIZABLE.from(context.nodes().nodeId(leader));
         readAndAssertValue(reads, "get " + key + " --from " + leader, OLD_VALUE, leader + " has it, too");
     }
@@ -188,11 +190,7 @@ public final class ConsistencyDemos {
             Reads reads = Reads.LEASE.from(context.nodes().nodeId(leader));
             readDemoKey(reader, reads);
             reader.setRequestTimeout(Duration.ofMillis(SHORT_TIMEOUT_MS));
-            FaultSpec slowClock = new FaultSpec(
-                    "clock " + leader + " rate 0.01",
-                    List.of(new Fault.ClockRate(context.nodes().nodeId(leader), 10)));
-            cut = fixture.isolate(
-                    List.of(leader), ", with " + slowClock.text() + ": its lease lasts 100 times longer", slowClock);
+            cut = isolateWithSlowClock(leader, "trusts its lease");
             fixture.awaitLeader(cut.injectedAtNs());
             putWithQuorumAck(NEW_VALUE);
             Result response = context.await(
@@ -210,7 +208,7 @@ public final class ConsistencyDemos {
                 !valueText(currentResult).equals(valueText(staleResult)),
                 "a value other than " + valueText(currentResult),
                 valueText(staleResult));
-        cut.heal();
+        cut.heal("heal");
     }
 
     // --- shared helpers ---
@@ -221,24 +219,27 @@ public final class ConsistencyDemos {
     private void resetAfterFailedAttempt(@Nullable FaultHandle cut, String leader) {
         if (cut != null) {
             context.logStep("%s stepped down too early; trying again", leader);
-            cut.heal();
+            cut.heal("heal");
             context.nodes().awaitAllLeadersKnown();
         }
     }
 
     /**
-     * Sends a request as soon as the node reports an active fault. Waiting until the network cut is confirmed could
-     * take so long that the node has already stepped down as leader.
+     * Isolates a leader and slows its clock, so that it does not step down before a person has typed the next steps. The
+     * two commands share a line, because the followers soon replace a slow leader, and would tell it so.
      */
-    private static CompletableFuture<Result> sendOnceNodeIsIsolated(
-            KvClient client, int nodeId, Supplier<CompletableFuture<Result>> request) {
-        return client.admin()
-                .faultsAsync(nodeId, new Request.ListFaults(), Duration.ofMillis(SHORT_TIMEOUT_MS))
-                .thenCompose(response -> {
-                    boolean isCut = response instanceof Response.FaultsReply reply
-                            && !reply.faults().isEmpty();
-                    return isCut ? request.get() : sendOnceNodeIsIsolated(client, nodeId, request);
-                });
+    private FaultHandle isolateWithSlowClock(String leader, String effect) {
+        FaultSpec slowClock = new FaultSpec(
+                "clock " + leader + " rate 0.01",
+                List.of(new Fault.ClockRate(context.nodes().nodeId(leader), 10)));
+        FaultHandle cut =
+                fixture.isolate(List.of(leader), "kvctl " + slowClock.text() + "; kvctl isolate " + leader, slowClock);
+        context.logStep("%s is cut off, but its clock is slow, so it %s", leader, effect);
+        return cut;
+    }
+
+    private void returnToFirstClient() {
+        logCommand("client anywhere", "the first client again");
     }
 
     private void putWithQuorumAck(String value) {
@@ -267,7 +268,11 @@ public final class ConsistencyDemos {
     }
 
     private void logCommand(String command, String response) {
-        context.logStep("%s  %s", padCommand(command, key, context.nodes().names()), response);
+        context.logStep("%s", formatStep(command, response));
+    }
+
+    private String formatStep(String command, String response) {
+        return padCommand(command, key, context.nodes().names()) + "  " + response;
     }
 
     /** Pads a command to the width of the longest command that a demo prints, so that the responses line up. */
