@@ -182,7 +182,8 @@ public final class CommandDispatcher implements CommandRunner {
             cachedTreeFor(args).parseArgs(args);
             return 0;
         } catch (CommandLine.ParameterException e) {
-            return shell.errorReporter().report(new UsageErrorHandler(shell, this::helpSearch).toUserException(e, List.of(args)));
+            return shell.errorReporter()
+                    .report(new UsageErrorHandler(shell, this::helpSearch).toUserException(e, List.of(args)));
         }
     }
 
@@ -190,12 +191,15 @@ public final class CommandDispatcher implements CommandRunner {
     public @Nullable UserException findUnknownCommand(String... typed) {
         CommandTable.CommandInfo row = CommandTable.lookup(typed);
         // Most lines of a long script are writes, which take less time than the parser would.
-        if (row != null && !row.name().equals("expect") && CommandTable.subcommandsOf(row.name()).isEmpty()) {
+        if (row != null
+                && !row.name().equals("expect")
+                && CommandTable.subcommandsOf(row.name()).isEmpty()) {
             return null;
         }
         String[] args = resolveSynonyms(typed);
         try {
-            CommandLine.ParseResult command = ExecutionStrategy.lastCommandOf(cachedTreeFor(args).parseArgs(args));
+            CommandLine.ParseResult command =
+                    ExecutionStrategy.lastCommandOf(cachedTreeFor(args).parseArgs(args));
             boolean isHelp = ((RootCommand) command.commandSpec().root().userObject()).isHelpRequested();
             if (isHelp || !command.commandSpec().name().equals("expect")) {
                 return null;

@@ -92,7 +92,8 @@ final class HelpCommand implements Callable<Integer> {
                 String suggestion =
                         TypoSuggestions.suggestCommand(shell, command, name, CommandSynonyms.findAdvice(names));
                 String found = new HelpSearch(commands).suggestCommands(names, name, !suggestion.isEmpty());
-                throw UserException.usage("Unknown command '" + name + "'." + suggestion, found == null ? "kvctl help" : found);
+                throw UserException.usage(
+                        "Unknown command '" + name + "'." + suggestion, found == null ? "kvctl help" : found);
             }
             command = next.getCommandSpec();
         }

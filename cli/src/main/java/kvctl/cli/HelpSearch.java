@@ -126,7 +126,8 @@ final class HelpSearch {
     String suggestCommands(List<String> args, String unknown, boolean isUnknownRequired) {
         List<String> unknownStems = stems(unknown);
         List<String> words = args.subList(indexOfCommand(args), args.size());
-        List<String> query = Stream.concat(Stream.of(unknown), words.stream().filter(word -> word.matches("[-.a-zA-Z]+")))
+        List<String> query = Stream.concat(
+                        Stream.of(unknown), words.stream().filter(word -> word.matches("[-.a-zA-Z]+")))
                 .flatMap(word -> stems(word + " " + resolveSynonym(word)).stream())
                 .distinct()
                 .limit(MAX_QUERY_WORDS)
@@ -134,18 +135,23 @@ final class HelpSearch {
         Map<String, Double> scores = new HashMap<>();
         for (String stem : query) {
             boolean isUnknown = unknownStems.contains(stem);
-            long matches = pages.values().stream().filter(page -> page.weightOf(stem) > 0).count();
+            long matches = pages.values().stream()
+                    .filter(page -> page.weightOf(stem) > 0)
+                    .count();
             double rarity = Math.log(1 + pages.size() / (1.0 + matches));
             for (Page page : pages.values()) {
                 double weight = page.weightOf(stem);
                 // The other arguments may be keys or values, so they alone select a command only by its summary.
-                if (isUnknown ? weight > 0 : scores.containsKey(page.name()) || !isUnknownRequired && weight >= SUMMARY_WEIGHT) {
+                if (isUnknown
+                        ? weight > 0
+                        : scores.containsKey(page.name()) || !isUnknownRequired && weight >= SUMMARY_WEIGHT) {
                     scores.merge(page.name(), weight * rarity * (isUnknown ? 1 : 0.6), Double::sum);
                 }
             }
         }
         List<Page> ranked = pages.values().stream()
-                .filter(page -> scores.containsKey(page.name()) && !page.examples().isEmpty())
+                .filter(page ->
+                        scores.containsKey(page.name()) && !page.examples().isEmpty())
                 .sorted(Comparator.comparingDouble(page -> -scores.get(page.name())))
                 .toList();
         if (ranked.isEmpty()) {
@@ -177,7 +183,9 @@ final class HelpSearch {
         List<String> query = stems(unknown.replaceFirst("(?s)=.*", ""));
         List<String> lines = new ArrayList<>();
         command.options().stream()
-                .filter(option -> !option.hidden() && !query.isEmpty() && stems(textOf(option)).containsAll(query))
+                .filter(option -> !option.hidden()
+                        && !query.isEmpty()
+                        && stems(textOf(option)).containsAll(query))
                 .limit(MAX_RESULTS)
                 .forEach(option -> {
                     lines.add(option.longestName() + (option.arity().max() > 0 ? " " + option.paramLabel() : "") + ": "
@@ -187,11 +195,14 @@ final class HelpSearch {
                             .findFirst()
                             .ifPresent(example -> lines.add(format(example, args)));
                 });
-        return lines.isEmpty() ? null : String.join("\n", lines) + "\nTo learn more: " + ("kvctl help " + nameOf(command)).strip();
+        return lines.isEmpty()
+                ? null
+                : String.join("\n", lines) + "\nTo learn more: " + ("kvctl help " + nameOf(command)).strip();
     }
 
     private String resolveSynonym(String word) {
-        CommandTable.CommandInfo command = word.startsWith("-") ? null : CommandTable.lookup(commands.resolveSynonyms(word));
+        CommandTable.CommandInfo command =
+                word.startsWith("-") ? null : CommandTable.lookup(commands.resolveSynonyms(word));
         return command == null ? "" : command.name();
     }
 

@@ -54,7 +54,9 @@ final class UsageErrorHandler
                 && !e.getCommandLine().getSubcommands().isEmpty()) {
             unmatched = e.getUnmatched();
         }
-        return !unmatched.isEmpty() && !looksLikeOption(unmatched.get(0)) && !((RootCommand) root.userObject()).isHelpRequested();
+        return !unmatched.isEmpty()
+                && !looksLikeOption(unmatched.get(0))
+                && !((RootCommand) root.userObject()).isHelpRequested();
     }
 
     @Override

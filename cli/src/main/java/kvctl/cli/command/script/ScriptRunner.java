@@ -137,7 +137,9 @@ public final class ScriptRunner {
                     decoder.transferTo(Writer.nullWriter());
                 }
                 // Under expect-error, the caller may rely on the lines before the one that fails.
-                boolean isChecked = !options.keepGoing() && !options.dryRun() && !shell.errorReporter().isMuted();
+                boolean isChecked = !options.keepGoing()
+                        && !options.dryRun()
+                        && !shell.errorReporter().isMuted();
                 if (isChecked && reportUnknownCommands(file, path)) {
                     return firstFailureCode;
                 }

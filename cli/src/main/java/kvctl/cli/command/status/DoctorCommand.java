@@ -226,10 +226,12 @@ public final class DoctorCommand implements Callable<Integer> {
         List<DoctorFinding> minor = shown.stream()
                 .filter(each -> each.level() == DoctorFinding.Level.OK && !MAIN_CHECKS.contains(each.check()))
                 .toList();
-        int lineCount = shown.stream().mapToInt(each -> formatFinding(each).size()).sum();
+        int lineCount =
+                shown.stream().mapToInt(each -> formatFinding(each).size()).sum();
         if (shell.console().isStdoutTty() && lineCount > MAX_REPORT_LINES && minor.size() > 1) {
             shown.removeAll(minor);
-            String names = String.join(", ", minor.stream().map(DoctorFinding::check).toList());
+            String names =
+                    String.join(", ", minor.stream().map(DoctorFinding::check).toList());
             String details = "For details, run '" + shell.settings().commandPrefix() + " doctor -o tsv'.";
             shown.add(new DoctorFinding(DoctorFinding.Level.OK, "other checks", null, names + ".", details));
         }

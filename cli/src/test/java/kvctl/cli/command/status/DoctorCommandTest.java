@@ -310,7 +310,9 @@ final class DoctorCommandTest {
                 new FileFlaw(false, "/var/lib/kvctl/b", "root", "kvctl"));
         TestConsole terminal = new TestConsole();
         terminal.simulateTerminal();
-        assertThat(renderFindings(terminal, OutputFormat.AUTO).lines()).hasSizeLessThanOrEqualTo(22).anyMatch(line -> line.startsWith("ok       other checks  links, disk,"));
+        assertThat(renderFindings(terminal, OutputFormat.AUTO).lines())
+                .hasSizeLessThanOrEqualTo(22)
+                .anyMatch(line -> line.startsWith("ok       other checks  links, disk,"));
     }
 
     @Test
