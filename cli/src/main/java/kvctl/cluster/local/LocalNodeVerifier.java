@@ -6,7 +6,7 @@ import java.util.OptionalLong;
 import kvctl.client.KvClient;
 import kvctl.client.NodeVerifier;
 import kvctl.protocol.Internal;
-import kvctl.storage.wal.FileMetadataStore;
+import kvctl.storage.wal.HardStateSlots;
 
 /**
  * Recognizes the nodes of a local cluster. A name and a port do not identify a node, because another user's cluster may
@@ -48,7 +48,7 @@ public final class LocalNodeVerifier implements NodeVerifier {
 
     /** Returns whether a process that has answered at the node's address with this incarnation is that node. */
     public boolean isOwnNode(Endpoints.Node node, long incarnation) {
-        OptionalLong stored = FileMetadataStore.readIncarnation(dir.dataDir(node.name()));
+        OptionalLong stored = HardStateSlots.readIncarnation(dir.dataDir(node.name()));
         if (stored.isPresent()) {
             return stored.getAsLong() == incarnation;
         }

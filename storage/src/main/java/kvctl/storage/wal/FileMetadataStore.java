@@ -9,7 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.OptionalLong;
 import java.util.zip.CRC32C;
 import kvctl.storage.common.Directories;
 import kvctl.storage.common.DiskFaultHook;
@@ -25,9 +24,8 @@ import org.jspecify.annotations.Nullable;
  * </ul>
  */
 public final class FileMetadataStore implements MetadataStore {
-    public static final int SLOT_BYTES = 128 << 10;
+    public static final int SLOT_BYTES = HardStateSlots.SLOT_BYTES;
     private static final int MARK_BYTES = 16;
-    private static final String HARD_STATE_FILE = "promises";
 
     private final DiskFaultHook faults;
     private final Path dir;
@@ -36,11 +34,12 @@ public final class FileMetadataStore implements MetadataStore {
     private final MappedByteBuffer mappedMark;
     private final byte[] markBytes = new byte[MARK_BYTES];
     private final ByteBuffer markBuffer = ByteBuffer.wrap(markBytes);
+    private final CRC32C crc = new CRC32C();
 
     public FileMetadataStore(Path dir, DiskFaultHook faults) throws IOException {
         this.faults = faults;
         this.dir = dir;
-        hardStatePath = dir.resolve(HARD_STATE_FILE);
+        hardStatePath = dir.resolve(HardStateSlots.FILE_NAME);
         file = new RandomAccessFile(hardStatePath.toFile(), "rw");
         if (file.length() < 2L * SLOT_BYTES) {
             file.setLength(2L * SLOT_BYTES);
@@ -57,39 +56,9 @@ public final class FileMetadataStore implements MetadataStore {
     @Override
     public byte @Nullable [] readHardStateSlot(int slot) {
         try {
-            return readSlot(file, slot);
+            return HardStateSlots.read(file, slot);
         } catch (IOException e) {
             throw new StorageException("can't read " + hardStatePath + ": " + e.getMessage(), e);
-        }
-    }
-
-    private static byte @Nullable [] readSlot(RandomAccessFile file, int slot) throws IOException {
-        byte[] slotBytes = new byte[SLOT_BYTES];
-        file.seek((long) slot * SLOT_BYTES);
-        file.readFully(slotBytes);
-        ByteBuffer buffer = ByteBuffer.wrap(slotBytes);
-        int length = buffer.getInt();
-        int expectedCrc = buffer.getInt();
-        if (length <= 0 || length > SLOT_BYTES - 8 || computeCrc(slotBytes, 8, length) != expectedCrc) {
-            return null;
-        }
-        byte[] content = new byte[length];
-        buffer.get(content);
-        return content;
-    }
-
-    /**
-     * Returns the incarnation of a data directory, or an empty result if it has no readable hard state. This changes
-     * nothing, so it may be called while a node uses the directory.
-     */
-    public static OptionalLong readIncarnation(Path dir) {
-        try (RandomAccessFile file =
-                new RandomAccessFile(dir.resolve(HARD_STATE_FILE).toFile(), "r")) {
-            byte[] content = readSlot(file, 0);
-            content = content == null ? readSlot(file, 1) : content;
-            return content == null ? OptionalLong.empty() : HardStateFile.decodeIncarnation(content);
-        } catch (IOException | StorageException e) {
-            return OptionalLong.empty();
         }
     }
 
@@ -170,8 +139,8 @@ public final class FileMetadataStore implements MetadataStore {
         }
     }
 
-    private static int computeCrc(byte[] bytes, int from, int length) {
-        CRC32C crc = new CRC32C();
+    private int computeCrc(byte[] bytes, int from, int length) {
+        crc.reset();
         crc.update(bytes, from, length);
         return (int) crc.getValue();
     }

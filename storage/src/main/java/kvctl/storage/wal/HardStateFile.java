@@ -7,7 +7,6 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Map;
-import java.util.OptionalLong;
 import java.util.TreeMap;
 import kvctl.raft.HardState;
 import kvctl.storage.common.StorageException;
@@ -210,13 +209,7 @@ public final class HardStateFile {
         }
     }
 
-    static OptionalLong decodeIncarnation(byte[] content) {
-        HardStateFile file = decode(null, content);
-        return file == null ? OptionalLong.empty() : OptionalLong.of(file.incarnation);
-    }
-
-    /** Decodes a slot. Without a store, the result cannot be written. */
-    private static @Nullable HardStateFile decode(@Nullable MetadataStore metadataStore, byte[] content) {
+    private static @Nullable HardStateFile decode(MetadataStore metadataStore, byte[] content) {
         try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(content))) {
             int format = in.readInt();
             checkFormat(format, "promises");

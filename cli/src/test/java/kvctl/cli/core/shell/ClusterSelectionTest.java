@@ -4,9 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
 import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.NodeRun;
+import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
@@ -34,6 +37,8 @@ class ClusterSelectionTest {
                 groups: { g1: [solo] }
                 """.formatted(node.address().split(":")[1]));
         dir.write(StoredTopology.toEndpoints(topology, 1));
+        // The fake node runs in this process, and has no data directory by which a command could recognize it.
+        dir.write("solo", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0, List.of()));
     }
 
     @AfterEach
