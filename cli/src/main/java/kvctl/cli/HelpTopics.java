@@ -141,6 +141,9 @@ final class HelpTopics {
             demo (n1 down)>               n1 is not running; it can also be paused or full
             demo (n1 cut off)>            n1 is running, but can't reach the majority
             demo (n1 not responding)>     n1 is overloaded or unreachable
+            demo (n1 unknown)>            this client can't ask n1, which may be running
+            demo (n1 n2 | n3 n4 n5)>      the network is split into these sides
+            demo (1 shard frozen)>        its keys wait until its move has finished
             demo (g1: electing a leader)> requests to g1 wait until it has a leader
             demo (no majority)>           requests fail until more nodes reach each other
             demo (2 faults)>              2 other faults are active; 'faults' lists them

@@ -2,12 +2,14 @@ package kvctl.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
@@ -17,8 +19,11 @@ import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.KvClient;
+import kvctl.client.Transport;
+import kvctl.cluster.Cluster;
 import kvctl.cluster.SimulatedCluster;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 
 /**
@@ -69,18 +74,37 @@ public final class SimulatedShell implements AutoCloseable {
         return new SimulatedShell(seed, nodes, home, true);
     }
 
+    /**
+     * Opens a second session on a terminal, as on a machine that does not control the processes of the nodes.
+     *
+     * @param decorator decorates the transport of each of the session's clients
+     */
+    public SimulatedShell openRemoteSession(UnaryOperator<Transport> decorator) {
+        Cluster remote = (Cluster) Proxy.newProxyInstance(
+                Cluster.class.getClassLoader(),
+                new Class<?>[] {Cluster.class},
+                (proxy, method, args) -> method.getName().equals("client")
+                        ? cluster.client((Long) args[1], decorator)
+                        : method.invoke(cluster, args));
+        return new SimulatedShell(cluster, remote, random.nextLong(), Path.of(kv.env.get("KVCTL_HOME")), true);
+    }
+
     private SimulatedShell(long seed, int nodes, Path home, boolean isTerminal) {
+        this(new SimulatedCluster(seed, nodes, 3), null, seed, home, isTerminal);
+    }
+
+    private SimulatedShell(SimulatedCluster cluster, @Nullable Cluster view, long seed, Path home, boolean isTerminal) {
         if (isTerminal) {
             kv.simulateTerminal();
         }
-        cluster = new SimulatedCluster(seed, nodes, 3);
+        this.cluster = cluster;
         random = new SplittableRandom(seed);
         kv.env.put("KVCTL_HOME", home.toString());
         ShardMap.Node first = cluster.map().nodes().get(0);
         shell = new Shell(
                 kv.console(),
                 GlobalSettings.fromEnvironment(kv.env).withCluster(first.host() + ":" + first.port()),
-                cluster);
+                view == null ? cluster : view);
         commands = new CommandDispatcher(shell);
     }
 

@@ -6,9 +6,13 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import kvctl.cli.core.shell.ClusterDiagnoser;
 import kvctl.client.KvClient;
+import kvctl.client.Transport;
+import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.view.Survey;
 import kvctl.cluster.view.Time;
 import kvctl.node.sim.ClusterRunParameters;
@@ -25,7 +29,7 @@ import kvctl.sim.Simulation;
  * thread. It is deterministic: the same seed produces the same run. A violated simulator invariant aborts the run with
  * a {@code RuleViolationException}.
  */
-public final class SimulatedCluster implements Cluster {
+public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Processes {
     private static final int SHARDS = 12;
     /**
      * The possible numbers of log entries after which a snapshot is taken and the log is compacted. The seed selects
@@ -100,6 +104,13 @@ public final class SimulatedCluster implements Cluster {
                 .kv();
     }
 
+    /** Returns a client that connects through a decorated transport. */
+    public KvClient client(long timeoutMs, UnaryOperator<Transport> decorator) {
+        return cluster.withClientTimeout(timeoutMs)
+                .newColocatedClient(0, decorator)
+                .kv();
+    }
+
     // --- time ---
 
     @Override
@@ -145,6 +156,12 @@ public final class SimulatedCluster implements Cluster {
 
     public void resume(Collection<String> nodes) {
         servers(nodes).filter(SimServer::isPaused).forEach(SimServer::resume);
+    }
+
+    @Override
+    public NodeRun.State stateOf(String node) {
+        SimServer server = cluster.server(map.nodeId(node));
+        return server.isPaused() ? NodeRun.State.PAUSED : server.isUp() ? NodeRun.State.RUNNING : NodeRun.State.KILLED;
     }
 
     private Stream<SimServer> servers(Collection<String> nodes) {

@@ -1,5 +1,6 @@
 package kvctl.protocol;
 
+import java.util.Collection;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,12 @@ public interface Voice {
      */
     default boolean lacksLeader() {
         return leaderId() == 0 && !is(Role.UNTOLD);
+    }
+
+    /** Returns whether there are replicas, and all of them run an external program that does not report roles. */
+    @Internal
+    static boolean areAllRolesUnknown(Collection<? extends Voice> replicas) {
+        return !replicas.isEmpty() && replicas.stream().allMatch(replica -> replica.is(Role.UNTOLD));
     }
 
     /**

@@ -12,7 +12,6 @@ import kvctl.cluster.view.Survey;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeStatus;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
@@ -143,7 +142,12 @@ public record StartupReadinessCheck(Survey survey, ShardMap map, Set<String> sta
                         .toList();
         int needed = leader == null ? group.majority() : 2;
         List<Fault> rules = NetworkPartitions.linkBlockingRules(faults, timedOut);
-        if (requiredSets.stream().anyMatch(nodeIds -> QuorumHealth.maxReachableNodeCount(rules, nodeIds) >= needed)) {
+        if (requiredSets.stream()
+                .anyMatch(nodeIds -> nodeIds.stream()
+                        .anyMatch(a -> nodeIds.stream()
+                                        .filter(b -> rules.stream().noneMatch(rule -> rule.parts(a, b)))
+                                        .count()
+                                >= needed))) {
             return null;
         }
         List<FaultStatus> blockingFaults = faults.stream()

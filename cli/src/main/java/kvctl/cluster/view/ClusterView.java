@@ -8,11 +8,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
+import java.util.stream.Stream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeStatus;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
@@ -36,6 +37,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
      * and for nodes to respond.
      */
     public static final long ELECTION_WAIT_MS = 10_000;
+
+    private static final long STALLED_NODE_TIMEOUT_MS = 100;
 
     public ClusterView(ShardMap map, List<Node> nodes) {
         this(map, nodes, List.of());
@@ -134,8 +137,19 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                                     node.isUp() && !node.status().faults().isEmpty())
                             .map(node -> node.info().nodeId())
                             .toList();
+                    // A node that a slow disk has stalled still lists its faults, and does so at once.
+                    List<Integer> stalled = view.nodes().stream()
+                            .filter(node -> !node.isUp() && node.problem().code() == KvException.Code.TIMED_OUT)
+                            .map(node -> node.info().nodeId())
+                            .toList();
                     return NetworkPartitions.fetchFaults(client, faulty, nodeTimeoutMs)
-                            .thenApply(faults -> new ClusterView(map, view.nodes, faults));
+                            .thenCombine(
+                                    NetworkPartitions.fetchFaults(client, stalled, STALLED_NODE_TIMEOUT_MS),
+                                    (faults, more) -> new ClusterView(
+                                            map,
+                                            view.nodes,
+                                            Stream.concat(faults.stream(), more.stream())
+                                                    .toList()));
                 });
     }
 
@@ -195,10 +209,9 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
         return replicas;
     }
 
-    /** Returns the group's quorum health: whether it can commit writes, and how many more nodes it can lose. */
-    public QuorumHealth quorumHealth(ShardMap.Group group) {
-        return QuorumHealth.of(
-                group, replicas(group.groupId()), NetworkPartitions.linkBlockingRules(activeFaults, false));
+    /** Returns false if the group's nodes run an external program that does not report roles. */
+    public boolean reportsRoles(int groupId) {
+        return !Voice.areAllRolesUnknown(replicas(groupId).values());
     }
 
     /** Returns the node id of the group's leader, or 0 if there is none. */
@@ -238,17 +251,18 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
 
     /** Returns the groups that have no leader because too many of their replicas lost their data. */
     public QuorumLoss detectQuorumLoss() {
-        return QuorumLoss.detect(this, false);
+        return QuorumLoss.detect(this, id -> false);
     }
 
-    /** Returns the groups that would have lost their quorum for good if the unresponsive nodes never returned. */
-    public QuorumLoss detectPossibleQuorumLoss() {
-        return QuorumLoss.detect(this, true);
+    /** Returns the groups that would have lost their quorum for good if the matching nodes never returned. */
+    public QuorumLoss detectPossibleQuorumLoss(IntPredicate isAbsent) {
+        return QuorumLoss.detect(this, isAbsent);
     }
 
     /**
      * Returns true if every node responds, every group including the controller has a leader, and all replicas follow
-     * their leader without needing a snapshot or recovery.
+     * their leader without needing a snapshot or recovery. The released interfaces call this state healthy. Whether keys
+     * are available is a different question, which only a diagnosis answers.
      */
     public boolean isHealthy() {
         return unhealthyReason() == null;
@@ -276,7 +290,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
         }
         for (ShardMap.Group group : groups()) {
             Node leader = leader(group.groupId());
-            if (quorumHealth(group).rolesUnknown()) {
+            if (!reportsRoles(group.groupId())) {
                 continue;
             } else if (leader == null) {
                 return group.name() + " has no leader";

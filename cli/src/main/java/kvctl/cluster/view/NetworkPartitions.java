@@ -5,6 +5,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import kvctl.client.KvClient;
+import kvctl.node.health.FaultEffect;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Request;
@@ -44,9 +45,7 @@ public final class NetworkPartitions {
 
     /** Returns whether the rule lets no message through its link. */
     public static boolean blocksAllMessages(Fault rule) {
-        return rule instanceof Fault.Cut
-                || rule instanceof Fault.Clog
-                || rule instanceof Fault.Drop drop && drop.chance() == Fault.CERTAIN;
+        return FaultEffect.of(rule) == FaultEffect.BLOCKS;
     }
 
     /**

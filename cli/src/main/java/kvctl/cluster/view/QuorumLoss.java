@@ -4,6 +4,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.IntPredicate;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
@@ -23,14 +24,14 @@ public record QuorumLoss(String clusterId, List<String> groups, List<String> sur
     /**
      * Finds the groups that have lost their quorum.
      *
-     * @param countsUnresponsiveAsLost whether to assume that the nodes that do not respond will never return
+     * @param isAbsent selects the unresponsive nodes that are assumed never to return
      */
-    static QuorumLoss detect(ClusterView view, boolean countsUnresponsiveAsLost) {
+    static QuorumLoss detect(ClusterView view, IntPredicate isAbsent) {
         List<ShardMap.Group> lost = view.groups().stream()
                 .filter(group -> view.leader(group.groupId()) == null)
-                .filter(group -> 2 * countLostReplicas(view, group, countsUnresponsiveAsLost)
-                        >= group.nodeIds().size())
+                .filter(group -> !keepsMajority(view, group, isAbsent))
                 .toList();
+        boolean needsAbsentNodes = lost.stream().anyMatch(group -> keepsMajority(view, group, id -> false));
         return new QuorumLoss(
                 view.map().clusterId(),
                 lost.stream().map(ShardMap.Group::name).toList(),
@@ -44,23 +45,28 @@ public record QuorumLoss(String clusterId, List<String> groups, List<String> sur
                         .flatMap(group -> group.nodeIds().stream())
                         .map(view::node)
                         .filter(Objects::nonNull)
-                        .filter(node -> !node.isUp())
+                        .filter(node ->
+                                !node.isUp() && (isAbsent.test(node.info().nodeId()) || !needsAbsentNodes))
                         .map(node -> node.info().name())
                         .distinct()
                         .toList());
+    }
+
+    private static boolean keepsMajority(ClusterView view, ShardMap.Group group, IntPredicate isAbsent) {
+        return group.nodeIds().size() - countLostReplicas(view, group, isAbsent) >= group.majority();
     }
 
     private static boolean hasLostData(NodeStatus.Replica replica) {
         return replica.is(Role.FORGETFUL) || replica.is(Role.WIPED);
     }
 
-    private static long countLostReplicas(ClusterView view, ShardMap.Group group, boolean countsUnresponsiveAsLost) {
+    private static long countLostReplicas(ClusterView view, ShardMap.Group group, IntPredicate isAbsent) {
         return group.nodeIds().stream()
                 .map(view::node)
                 .filter(Objects::nonNull)
                 .filter(node -> node.isUp()
                         ? node.replica(group.groupId()) != null && hasLostData(node.replica(group.groupId()))
-                        : countsUnresponsiveAsLost)
+                        : isAbsent.test(node.info().nodeId()))
                 .count();
     }
 

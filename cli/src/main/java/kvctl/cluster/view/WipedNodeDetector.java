@@ -3,8 +3,6 @@ package kvctl.cluster.view;
 import java.util.List;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.node.BootstrapRecord;
-import kvctl.protocol.NodeStatus;
-import kvctl.protocol.Role;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -12,19 +10,6 @@ import org.jspecify.annotations.Nullable;
 /** Detects nodes whose data directory was deleted, and provides the error message and recovery hint for them. */
 public final class WipedNodeDetector {
     private WipedNodeDetector() {}
-
-    /** Returns true if the node is running with an empty data directory and its peers have not yet readmitted it. */
-    public static boolean isWiped(NodeStatus status) {
-        return status.replicas().stream().anyMatch(replica -> replica.is(Role.WIPED));
-    }
-
-    /**
-     * Returns true if the node is running with an empty data directory and is waiting for peers that may know whether
-     * the cluster has already been bootstrapped.
-     */
-    public static boolean isAwaitingBootstrap(NodeStatus status) {
-        return status.replicas().stream().anyMatch(replica -> replica.is(Role.NEW));
-    }
 
     /**
      * Returns the names of the nodes that are down and cannot start because they have lost their data directory.

@@ -45,7 +45,7 @@ final class QuorumLossTest {
                                 mapNodes,
                                 ShardMap.Steering.FREE),
                         nodes),
-                false);
+                id -> false);
     }
 
     @Test

@@ -144,7 +144,7 @@ final class AdminRoutes {
                     runtime.totalMemory() - runtime.freeMemory(),
                     monitor.memoryUsage(),
                     new PrometheusFormatter.PeerInfo(
-                            map, peerStatuses.join(), monitor.hostMonitor().peerLinkStates()),
+                            map, peerStatuses.join(), monitor.hostMonitor().peerLinkStates(), monitor.activeFaults()),
                     new PrometheusFormatter.HostInfo(
                             usage.join(),
                             monitor.hostMonitor().lastBackupMs(),

@@ -10,14 +10,15 @@ import java.util.function.Predicate;
 import java.util.function.ToLongBiFunction;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.loop.NodeMetrics;
 import kvctl.node.loop.NodeMetrics.CountedEvent;
 import kvctl.node.server.HostMonitor.ResourceUsage;
 import kvctl.protocol.BuildInfo;
+import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MemoryUsage;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.NodeStatus.Replica;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
@@ -161,8 +162,8 @@ final class PrometheusFormatter {
                     "kvctl_group_can_lose",
                     "Node failures that the group can still tolerate, as seen from this node; if negative,"
                             + " that many nodes must return.",
-                    (s, group) -> QuorumHealth.of(group, s.replicasByNodeId(group.groupId()), List.of())
-                            .tolerableFailures()),
+                    (s, group) -> GroupDiagnosis.of(group, s.peerInfo.map, s.statuses(), s.peerInfo.faults)
+                            .margin()),
             perGroup(
                     "kvctl_group_nodes",
                     "Configured number of nodes in the group.",
@@ -202,10 +203,16 @@ final class PrometheusFormatter {
             List<MemoryUsage> memory,
             PeerInfo peerInfo,
             HostInfo host) {
+        /** Returns the statuses of this node and of the peers that responded. */
+        List<NodeStatus> statuses() {
+            return Stream.concat(Stream.of(status), peerInfo.statuses().stream())
+                    .toList();
+        }
+
         /** Returns a group's replicas on this node and on the peers that responded, by node id. */
         Map<Integer, Replica> replicasByNodeId(int groupId) {
             Map<Integer, Replica> replicas = new TreeMap<>();
-            Stream.concat(Stream.of(status), peerInfo.statuses().stream())
+            statuses()
                     .forEach(node -> node.replicas().stream()
                             .filter(replica -> replica.groupId() == groupId)
                             .forEach(replica -> replicas.put(node.nodeId(), replica)));
@@ -231,8 +238,9 @@ final class PrometheusFormatter {
      * This node's view of the rest of the cluster.
      *
      * @param statuses the statuses reported by the other members of this node's groups
+     * @param faults the injected faults that this node enforces
      */
-    record PeerInfo(ShardMap map, List<NodeStatus> statuses, List<Vitals.Link> links) {}
+    record PeerInfo(ShardMap map, List<NodeStatus> statuses, List<Vitals.Link> links, List<FaultStatus> faults) {}
 
     /**
      * Information about the node's process and host.

@@ -12,8 +12,10 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import kvctl.client.KvClient;
+import kvctl.client.Transport;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.core.NodeCore;
 import kvctl.node.kv.KvStateMachine;
@@ -254,6 +256,11 @@ public final class SimKvCluster {
      * @param nodeId the node that the client is co-located with, or 0 for none
      */
     public Client newColocatedClient(int nodeId) {
+        return newColocatedClient(nodeId, UnaryOperator.identity());
+    }
+
+    /** Creates a client whose transport is decorated, for example to hide some nodes from it. */
+    public Client newColocatedClient(int nodeId, UnaryOperator<Transport> decorator) {
         int clientId = clients.size();
         SimTransport transport = new SimTransport(simulation, clientId, byAddress::get);
         KvClient kv = KvClient.builder()
@@ -262,7 +269,7 @@ public final class SimKvCluster {
                 .name("c" + clientId)
                 .at(nodeId)
                 .requestTimeout(Duration.ofMillis(clientTimeoutMs))
-                .build(transport);
+                .build(decorator.apply(transport));
         Client client = new Client(clientId, transport, kv);
         clients.add(client);
         return client;

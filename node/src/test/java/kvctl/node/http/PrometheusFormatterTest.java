@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import kvctl.node.loop.NodeMetrics;
 import kvctl.node.server.HostMonitor;
 import kvctl.protocol.BuildInfo;
@@ -53,7 +54,9 @@ final class PrometheusFormatterTest {
         metrics.storageCommitLatency().add(10_000_000_000L);
         metrics.recordResponse(new Request.GetMap(), new Response.Ok(), 0);
         metrics.recordResponse(new Request.GetMap(), new Response.Refused(Response.Code.NOT_LEADER, "", 0), 0);
-        NodeStatus.Peer peer = new NodeStatus.Peer(2, 90, true);
+        List<NodeStatus.Peer> peers = IntStream.rangeClosed(2, Math.max(2, peerStatuses.length + 1))
+                .mapToObj(id -> new NodeStatus.Peer(id, 90, true))
+                .toList();
         NodeStatus status = new NodeStatus(
                 1,
                 "n1",
@@ -65,7 +68,7 @@ final class PrometheusFormatterTest {
                 STORE,
                 List.of(
                         new NodeStatus.Replica(0, "controller", "follower", 3, 0, 5, 4, 6, 1, 100, 0, List.of()),
-                        new NodeStatus.Replica(1, "g1", "leader", 7, 1, 99, 98, 100, 50, 4096, 12, List.of(peer))),
+                        new NodeStatus.Replica(1, "g1", "leader", 7, 1, 99, 98, 100, 50, 4096, 12, peers)),
                 List.of("f1"));
         ShardStatus serving = new ShardStatus(0, 1, "serving", 1, 0, 12, 100, 0, 0, 0, 0, "");
         ShardStatus frozen = new ShardStatus(1, 1, "frozen", 2, 2, 0, 0, 0, 0, 0, 0, "");
@@ -85,7 +88,7 @@ final class PrometheusFormatterTest {
                 10_000,
                 30_000_000,
                 List.of(new MemoryUsage("memtables", 1000, 2000, 3000)),
-                new PrometheusFormatter.PeerInfo(map, List.of(peerStatuses), links),
+                new PrometheusFormatter.PeerInfo(map, List.of(peerStatuses), links, List.of()),
                 new PrometheusFormatter.HostInfo(
                         new HostMonitor.ResourceUsage(12_340, 250, 40, 1024),
                         1_800_000_000_000L,
@@ -118,6 +121,25 @@ final class PrometheusFormatterTest {
     }
 
     @Test
+    void fullFollowersDoNotCountTowardsFaultTolerance() {
+        NodeStatus.Store full = new NodeStatus.Store(true, 1_000, 100, 0, 1, 2);
+        NodeStatus[] followers = IntStream.of(2, 3)
+                .mapToObj(id -> new NodeStatus(
+                        id,
+                        "n" + id,
+                        1,
+                        1,
+                        1,
+                        0,
+                        0,
+                        full,
+                        nodeStatus(id, "follower", 1, List.of()).replicas(),
+                        List.of()))
+                .toArray(NodeStatus[]::new);
+        assertThat(formatExampleMetrics(followers)).contains("kvctl_group_can_lose{group=\"g1\"} -1\n");
+    }
+
+    @Test
     void followerIsReportedAsCopyingWhileItNeedsASnapshot() {
         assertThat(isReportedAsCopyingData("follower", 10)).isTrue();
         assertThat(isReportedAsCopyingData("follower", 49)).isFalse();
@@ -128,7 +150,8 @@ final class PrometheusFormatterTest {
     private static boolean isReportedAsCopyingData(String role, long matchIndex) {
         NodeStatus local = nodeStatus(1, role, 2, List.of());
         NodeStatus leader = nodeStatus(2, "leader", 2, List.of(new NodeStatus.Peer(1, matchIndex, true)));
-        PrometheusFormatter.PeerInfo peerInfo = new PrometheusFormatter.PeerInfo(null, List.of(leader), List.of());
+        PrometheusFormatter.PeerInfo peerInfo =
+                new PrometheusFormatter.PeerInfo(null, List.of(leader), List.of(), List.of());
         return new PrometheusFormatter.MetricsSnapshot(
                         local, List.of(), null, 0, 0, Map.of(), 0, 0, List.of(), peerInfo, null)
                 .needsDataCopy(local.replicas().get(0));

@@ -150,7 +150,7 @@ public final class BackupCommand implements Callable<Integer> {
 
     /** Replaces the hint of a failure with the way to save the data of groups that have lost their majority. */
     private RuntimeException withRecoveryHint(KvException failure, ClusterView view) {
-        QuorumLoss lost = view.detectPossibleQuorumLoss();
+        QuorumLoss lost = view.detectPossibleQuorumLoss(id -> true);
         if (lost.hasNoAffectedGroups() || !failure.code().retryable()) {
             return failure;
         }

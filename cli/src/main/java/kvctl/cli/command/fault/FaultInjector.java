@@ -15,7 +15,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.FaultSpec;
 import kvctl.cluster.RunningFaults;
 import kvctl.cluster.RunningFaults.Question;
-import kvctl.cluster.view.NetworkPartitions;
+import kvctl.node.health.FaultEffect;
 import kvctl.protocol.Fault;
 import kvctl.protocol.Request;
 import kvctl.text.Durations;
@@ -157,7 +157,7 @@ final class FaultInjector {
         reporter.print(new FaultText(resolver.initialShardMap(), spec.rules()).describe()
                 + (durationMs == 0 ? "" : " The fault ends after " + Durations.format(durationMs) + "."));
         Fault rule = spec.rules().get(0);
-        if (NetworkPartitions.blocksAllMessages(rule) || rule instanceof Fault.FullDisk) {
+        if (FaultEffect.of(rule).isAtLeast(FaultEffect.DISRUPTS) || rule instanceof Fault.FullDisk) {
             reporter.printEffect(resolver.initialShardMap());
         }
     }

@@ -9,9 +9,9 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterSelection;
 import kvctl.cli.core.shell.Shell;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -109,7 +109,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
             excluded = shell.connection().admin().addEmptyUnresponsiveNodes(excluded);
             remaining -= excluded.size() - 1;
         }
-        if (!yes && remaining < QuorumHealth.MIN_FAULT_TOLERANT_SIZE) {
+        if (!yes && remaining < GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE) {
             throw new UserException(
                     ExitCode.UNSAFE,
                     "Only " + Words.formatCount(remaining, "node")

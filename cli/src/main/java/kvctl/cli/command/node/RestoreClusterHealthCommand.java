@@ -10,6 +10,7 @@ import java.util.random.RandomGenerator;
 import kvctl.cli.command.fault.FaultHealer;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
@@ -21,6 +22,7 @@ import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.process.NodeProcessManager;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
@@ -98,7 +100,10 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
         printRepairs(repairs);
         if (waitMs > 0 && isAll) {
             awaitHealth(waitMs);
-            new FaultReporter(shell).print("The cluster is healthy.");
+            Diagnosis diagnosis = new FaultReporter(shell).printRemainingProblems();
+            if (diagnosis == null || diagnosis.groups().stream().anyMatch(GroupDiagnosis::needsRepair)) {
+                throw new UserException(ExitCode.EXPECTATION, "'mend' can't repair this.", "kvctl doctor");
+            }
         } else if (waitMs > 0) {
             new FaultReporter(shell).printRemainingProblems();
         }

@@ -1,12 +1,19 @@
 package kvctl.cli.command.repl;
 
-import static kvctl.cli.core.diagnosis.NodeCondition.DOWN;
-import static kvctl.cli.core.diagnosis.NodeCondition.UP;
+import static kvctl.node.health.NodeCondition.CUT_OFF;
+import static kvctl.node.health.NodeCondition.DOWN;
+import static kvctl.node.health.NodeCondition.UNKNOWN;
+import static kvctl.node.health.NodeCondition.UP;
 
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import kvctl.cli.core.diagnosis.NodeCondition;
+import java.util.Objects;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.NodeDiagnosis;
+import kvctl.node.health.NodeCondition;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +40,29 @@ final class NodeStateNotices {
         members = polledMembers;
     }
 
+    /** Returns the notices for two consecutive diagnoses. A partition gets one notice, instead of one for each node. */
+    List<String> describeChanges(Diagnosis before, Diagnosis now, long nowMs) {
+        List<String> notices = new ArrayList<>();
+        if (now.isSplit()
+                && !(before.isSplit() && before.sides().size() == now.sides().size())) {
+            notices.add("the network is split into " + new DiagnosisText(now, "").describeSides());
+        } else if (before.isSplit() && !now.network().hasBlockedLinks()) {
+            notices.add("the network is no longer split");
+        }
+        for (NodeDiagnosis node : now.nodes()) {
+            NodeDiagnosis old = before.node(node.nodeId());
+            if (old != null
+                    && !(now.isSplit()
+                            && node.condition() == CUT_OFF
+                            && old.condition().responds())
+                    && !(before.isSplit() && old.condition() == CUT_OFF && node.condition() == UP)) {
+                notices.add(describeChange(node.name(), old.condition(), node.condition(), nowMs));
+            }
+        }
+        notices.removeIf(Objects::isNull);
+        return notices;
+    }
+
     /** Returns the notice for the state of a node in two consecutive polls, or null if there is nothing to report. */
     @Nullable
     String describeChange(String node, NodeCondition before, NodeCondition now, long nowMs) {
@@ -46,6 +76,6 @@ final class NodeStateNotices {
         if (reported == now || !reported.responds() && !now.responds()) {
             return null;
         }
-        return node + " is " + (now == UP ? "back" : now.word());
+        return node + (now == UNKNOWN ? " can't be asked" : " is " + (now == UP ? "back" : now.word()));
     }
 }

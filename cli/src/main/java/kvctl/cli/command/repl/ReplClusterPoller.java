@@ -12,8 +12,6 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
-import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.monitor.PollingConnection;
 import kvctl.cli.core.monitor.PollingLoop;
 import kvctl.cli.core.shell.ClusterDiagnoser;
@@ -21,6 +19,7 @@ import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Target;
 import kvctl.client.KvClient;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 import kvctl.text.Words;
@@ -188,8 +187,9 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
                 ? null
                 : awaitOrNull(ClusterView.fetch(
                         client, before.view() == null ? null : before.view().map()));
-        Diagnosis diagnosis =
-                view == null ? null : awaitOrNull(new ClusterDiagnoser(target.dir(), false).diagnose(client, view));
+        Diagnosis diagnosis = view == null
+                ? null
+                : awaitOrNull(ClusterDiagnoser.of(target.dir()).diagnose(client, view));
         latest = new PollResult(
                 target == null ? null : target.name(), diagnosis == null ? null : view, diagnosis, System.nanoTime());
         changeListener.accept(describeChanges(before, latest));
@@ -234,15 +234,7 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
                 || !before.map().clusterId().equals(now.map().clusterId())) {
             return notices;
         }
-        for (NodeDiagnosis node : current.diagnosis().nodes()) {
-            NodeDiagnosis old = previous.diagnosis().node(node.nodeId());
-            String notice = old == null
-                    ? null
-                    : nodeNotices.describeChange(node.name(), old.condition(), node.condition(), nowMs);
-            if (notice != null) {
-                notices.add(notice);
-            }
-        }
+        notices.addAll(nodeNotices.describeChanges(previous.diagnosis(), current.diagnosis(), nowMs));
         DiagnosisText.groupBy(
                         current.diagnosis().groups(), group -> describeLeaderChange(previous.diagnosis(), now, group))
                 .forEach((change, groups) -> notices.add(DiagnosisText.list(
@@ -275,8 +267,10 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
         return "leader " + (oldId == 0 ? "none" : before.map().nodeName(oldId)) + " -> "
                 + (leader == null
                         ? "none"
-                        : leader.info().name() + " (term "
-                                + leader.replica(groupId).term() + ")");
+                        : leader.info().name()
+                                + (leader.isUp()
+                                        ? " (term " + leader.replica(groupId).term() + ")"
+                                        : ""));
     }
 
     @Override

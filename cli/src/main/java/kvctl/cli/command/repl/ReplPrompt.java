@@ -4,14 +4,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
-import kvctl.cli.core.diagnosis.GroupDiagnosis.State;
-import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.diagnosis.NodeDiagnosis;
+import kvctl.cli.core.diagnosis.ShardDiagnosis;
 import kvctl.cli.core.output.Color;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.GroupDiagnosis.State;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +24,8 @@ final class ReplPrompt {
 
     /** A longer list of names is replaced by a count, to leave space for the command. */
     private static final int MAX_NAME_LIST_LENGTH = 12;
+
+    private static final int MAX_SIDES_LENGTH = 24;
 
     private ReplPrompt() {}
 
@@ -42,8 +46,7 @@ final class ReplPrompt {
             return name + " (not connected)> ";
         }
         int down = countUnresponsive(diagnosis);
-        int served = countShards(
-                diagnosis, group -> group != null && (group.leaderId() != 0 || group.state() == State.UNKNOWN));
+        int served = countShards(diagnosis, group -> group != null && (group.leaderId() != 0 || !group.reportsRoles()));
         int shards = diagnosis.map().shardGroups().length;
         int faults = diagnosis.faults().size();
         String problems = (served < shards ? " NO-QUORUM" : down > 0 ? " !" + down : "")
@@ -76,7 +79,22 @@ final class ReplPrompt {
     }
 
     private static void addProblems(Diagnosis diagnosis, List<String> problems) {
-        DiagnosisText.groupBy(diagnosis.nodes(), node -> node.condition() == NodeCondition.UP ? null : node.condition())
+        if (diagnosis.isSplit()) {
+            String sides = new DiagnosisText(diagnosis, "").describeSides();
+            problems.add(
+                    sides.length() <= MAX_SIDES_LENGTH
+                            ? sides
+                            : diagnosis.sides().stream()
+                                    .map(side -> Integer.toString(side.size()))
+                                    .collect(Collectors.joining(" | ", "", " nodes")));
+        }
+        // The sides say more than a list of the nodes that are cut off.
+        DiagnosisText.groupBy(
+                        diagnosis.nodes(),
+                        node -> node.condition() == NodeCondition.UP
+                                        || node.condition() == NodeCondition.CUT_OFF && diagnosis.isSplit()
+                                ? null
+                                : node.condition())
                 .forEach((condition, nodes) -> problems.add(
                         formatNames(nodes.stream().map(NodeDiagnosis::name).toList(), "node") + " "
                                 + condition.word()));
@@ -90,6 +108,13 @@ final class ReplPrompt {
                 problems.add((names.size() == diagnosis.groups().size() ? "" : formatNames(names, "group") + ": ")
                         + state.word());
             }
+        }
+        int frozen = (int)
+                diagnosis.shards().stream().filter(ShardDiagnosis::isFrozen).count();
+        if (frozen > 0) {
+            problems.add(Words.formatCount(frozen, "shard") + " frozen");
+        } else if (diagnosis.areMovesPaused()) {
+            problems.add("moves paused");
         }
         int unassigned = countShards(diagnosis, Objects::isNull);
         if (unassigned > 0) {
@@ -133,7 +158,8 @@ final class ReplPrompt {
         String status =
                 diagnosis == null ? "" : formatStatus(diagnosis, result.ageMs()).strip();
         if (!status.isEmpty()) {
-            boolean isServing = countShards(diagnosis, group -> group == null || group.needsRepair()) == 0;
+            boolean isServing = diagnosis.shards().stream()
+                    .allMatch(shard -> shard.server() != null && !shard.server().needsRepair());
             text = text.replace(status, (isServing ? Color.YELLOW : Color.RED).apply(status));
         }
         String name = result.name();

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.status.ShardStatusView;
+import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
@@ -12,6 +13,7 @@ import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -75,6 +77,7 @@ public final class ListMigrationsCommand implements Callable<Integer> {
         ShardMap map = view.shardMap();
         Map<Integer, MigrationStatus> reported =
                 shell.isTableOutput() && shell.console().isStdoutTty() ? fetchPhases(view) : Map.of();
+        Diagnosis diagnosis = map.moves() == 0 ? null : shell.connection().diagnose(view.cluster());
         try (RowWriter rows = openResultWriter()) {
             for (int shard = 0; shard < map.movingTo().length; shard++) {
                 MigrationStatus status = reported.get(shard);
@@ -109,13 +112,23 @@ public final class ListMigrationsCommand implements Callable<Integer> {
                         copiedBefore == null || target == null
                                 ? null
                                 : (Object) (long) (Math.max(0, target.copiedBytes() - copiedBefore) / seconds),
-                        view.migrationWaitReason(shard));
+                        describeWait(view, diagnosis, shard));
             }
             rows.writeTrailingField("configuration", map.number());
             rows.writeTrailingField("paused", map.steering().paused());
             rows.writeTrailingField("limit_bytes_per_s", map.steering().bytesPerS());
         }
         printIdlePausedOrThrottledNotes(map);
+    }
+
+    /** Returns what a move waits for. The nodes do not know of a failure that keeps it from starting. */
+    private @Nullable String describeWait(ShardStatusView view, Diagnosis diagnosis, int shard) {
+        String obstacle = view.migrationBlockReason(shard) != null
+                ? null
+                : shell.describe(diagnosis)
+                        .causeFinder()
+                        .findObstacle(diagnosis.shards().get(shard));
+        return obstacle == null ? view.migrationWaitReason(shard) : "a repair: " + obstacle;
     }
 
     private Map<Integer, MigrationStatus> fetchPhases(ShardStatusView view) {

@@ -8,12 +8,13 @@ import java.util.function.Supplier;
 import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ProgressDisplay;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.Time;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
@@ -173,8 +174,15 @@ final class MigrationProgress {
                 .toList();
         DiagnosisText text = shell.describe(diagnosis);
         // A group that has just joined has no majority either, until its nodes have created their replicas.
-        if (broken.isEmpty() || text.causes().isEmpty()) {
+        if (diagnosis.faults().isEmpty()
+                && !diagnosis.network().hasBlockedLinks()
+                && diagnosis.nodes().stream().allMatch(node -> node.condition() == NodeCondition.UP)) {
             return null;
+        }
+        if (broken.isEmpty()) {
+            boolean isStuck = diagnosis.shards().stream()
+                    .anyMatch(shard -> text.causeFinder().findObstacle(shard) != null);
+            return isStuck ? String.join("\n", text.causes()) : null;
         }
         return "The shards are waiting, because " + text.describeUnavailable(broken) + "\nhint: "
                 + QuorumPrecheck.suggestRemedy(text, broken)

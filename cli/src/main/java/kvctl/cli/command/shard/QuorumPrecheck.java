@@ -5,10 +5,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
@@ -90,7 +90,7 @@ final class QuorumPrecheck {
                 .distinct()
                 .sorted()
                 .map(diagnosis::group)
-                .filter(group -> group != null && group.state() != GroupDiagnosis.State.AVAILABLE)
+                .filter(group -> group != null && (group.needsRepair() || group.leaderId() == 0))
                 .filter(group -> group.state() != GroupDiagnosis.State.FULL
                         || moves.stream()
                                 .anyMatch(move ->

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.shell.Shell;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.protocol.Change;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -157,7 +157,7 @@ public final class ReplicaCommand {
                     && !isPlanOnly()
                     && members.size()
                             < Math.min(
-                                    QuorumHealth.MIN_FAULT_TOLERANT_SIZE,
+                                    GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE,
                                     group.nodeIds().size())) {
                 throw new UserException(
                         ExitCode.UNSAFE,

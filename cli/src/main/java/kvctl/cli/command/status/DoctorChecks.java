@@ -13,24 +13,24 @@ import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.BinaryOperator;
 import java.util.stream.Collectors;
+import kvctl.cli.core.diagnosis.Cause;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.diagnosis.DomainDiagnosis;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.diagnosis.IdleNodes;
-import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.diagnosis.NodeDiagnosis;
+import kvctl.cli.core.diagnosis.ShardDiagnosis;
 import kvctl.cli.core.syntax.CliText;
-import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
 import kvctl.cluster.view.WipedNodeDetector;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.NodeCondition;
 import kvctl.node.memory.OpenFileBudget;
 import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.MemoryUsage;
 import kvctl.protocol.NodeStatus;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
@@ -187,10 +187,10 @@ final class DoctorChecks {
         return new DiagnosisText(diagnosis, local.commandPrefix());
     }
 
-    /** Reports the condition of a node. The first sentence of its description is the finding, and the rest the advice. */
     private void reportCondition(DoctorFinding.Level level, Diagnosis diagnosis, NodeDiagnosis node) {
-        String[] parts = describe(diagnosis).describeCause(List.of(node)).split("(?<=\\.) ", 2);
-        addFinding(level, node.name(), parts[0], parts.length == 1 ? null : parts[1].replace(" hint: ", "\nhint: "));
+        Cause cause = describe(diagnosis).causeFinder().ofNodes(List.of(node));
+        String advice = (cause.advice() + "\n" + cause.remedy()).strip();
+        addFinding(level, node.name(), cause.fact(), advice.isEmpty() ? null : advice);
     }
 
     private void checkNodes(ClusterView view, Diagnosis diagnosis) {
@@ -205,16 +205,22 @@ final class DoctorChecks {
                         WipedNodeDetector.dataLossMessage(name),
                         hintToSentence(WipedNodeDetector.recoveryHint(name)));
             } else if (!node.isUp()
-                    && (diagnosed.process() == null || node.problem().code() == KvException.Code.FORBIDDEN)) {
+                    && (diagnosed.process() == null && diagnosed.condition() != NodeCondition.UNKNOWN
+                            || diagnosed.rejectsClient())) {
                 // Only the error tells a wrong address or a rejected certificate from a process that has exited.
                 addFinding(
                         PROBLEM,
                         name,
-                        name + " is " + diagnosed.condition().word() + ". "
-                                + node.problem().getMessage(),
+                        name
+                                + (diagnosed.rejectsClient()
+                                        ? " rejects this client"
+                                        : " is " + diagnosed.condition().word())
+                                + ". " + node.problem().getMessage(),
                         diagnosed.process() == null
-                                ? "Check its process and its log on "
-                                        + node.info().host() + "."
+                                ? diagnosed.rejectsClient()
+                                        ? "If its certificate or its tokens were changed, restart it."
+                                        : "Check its process and its log on "
+                                                + node.info().host() + "."
                                 : "If its certificate or its tokens were changed, "
                                         + formatSuggestedCommand("restart " + name + " --at-once") + " reloads them.");
             } else if (!node.isUp()
@@ -250,15 +256,21 @@ final class DoctorChecks {
                 .toList();
         if (!unavailable.isEmpty()) {
             addFinding(
-                    PROBLEM,
+                    unavailable.stream()
+                                    .allMatch(group ->
+                                            group.state() == GroupDiagnosis.State.UNKNOWN && group.leaderId() != 0)
+                            ? WARNING
+                            : PROBLEM,
                     null,
                     storesKeys(view.map(), unavailable) ? text.availability() : text.describeUnavailable(unavailable),
-                    adviseOnUnavailableGroups(view, text, unavailable));
+                    adviseOnUnavailableGroups(view, diagnosis, unavailable));
         }
+        checkMoves(diagnosis, unavailable.isEmpty());
         // Groups of one or two nodes can never tolerate a failure, so they cause no warning.
         List<GroupDiagnosis> atRisk = diagnosis.groups().stream()
                 .filter(group -> group.state() == GroupDiagnosis.State.AVAILABLE
                         && group.margin() == 0
+                        && !group.critical().isEmpty()
                         && group.members().size() > 2)
                 .toList();
         if (!atRisk.isEmpty()) {
@@ -296,14 +308,38 @@ final class DoctorChecks {
                                 !group.isController() && GroupStatusPrinter.countShards(map, group.group()) > 0);
     }
 
-    private String adviseOnUnavailableGroups(ClusterView view, DiagnosisText text, List<GroupDiagnosis> groups) {
+    /** Reports the moves that are paused or stuck. They are a problem if they keep a shard frozen. */
+    private void checkMoves(Diagnosis diagnosis, boolean includesAvailability) {
+        DiagnosisText text = describe(diagnosis);
+        boolean isStuck =
+                diagnosis.shards().stream().anyMatch(shard -> text.causeFinder().findObstacle(shard) != null);
+        boolean isFrozen = diagnosis.shards().stream().anyMatch(ShardDiagnosis::isFrozen);
+        boolean needsUser = isStuck || diagnosis.areMovesPaused();
+        if (needsUser || isFrozen) {
+            addFinding(
+                    needsUser && isFrozen ? PROBLEM : WARNING,
+                    null,
+                    isFrozen && includesAvailability
+                            ? text.availability()
+                            : Words.formatCount(diagnosis.map().moves(), "shard") + " can't finish moving.",
+                    text.causeFinder().ofMoves().stream()
+                            .map(cause -> cause.format(" "))
+                            .collect(Collectors.joining("\n")));
+        }
+    }
+
+    private String adviseOnUnavailableGroups(ClusterView view, Diagnosis diagnosis, List<GroupDiagnosis> groups) {
+        DiagnosisText text = describe(diagnosis);
         String remedy = groups.stream().anyMatch(GroupDiagnosis::needsRepair) ? text.remedyHint(groups) : null;
-        QuorumLoss possible = view.detectPossibleQuorumLoss();
+        QuorumLoss possible = view.detectPossibleQuorumLoss(diagnosis::mayBeLost);
         if (!possible.hasNoAffectedGroups()
                 && !view.map().isOfPrograms()
                 && view.detectQuorumLoss().hasNoAffectedGroups()
                 && (remedy == null || !local.wiped().isEmpty())) {
             return hintToSentence(possible.recoveryHint(local.cluster(), local.commandPrefix()));
+        }
+        if (groups.stream().allMatch(group -> group.state() == GroupDiagnosis.State.UNKNOWN)) {
+            return "Resolve the findings on nodes and faults, and run this command again.";
         }
         return remedy != null
                 ? remedy
@@ -316,10 +352,10 @@ final class DoctorChecks {
         ShardMap.Group controller = map.group(ShardMap.CONTROLLER);
         int missing = controller == null
                 ? 0
-                : QuorumHealth.MIN_FAULT_TOLERANT_SIZE - controller.nodeIds().size();
+                : GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE - controller.nodeIds().size();
         if (missing > 0
                 && map.groups().stream()
-                        .anyMatch(group -> group.nodeIds().size() >= QuorumHealth.MIN_FAULT_TOLERANT_SIZE)) {
+                        .anyMatch(group -> group.nodeIds().size() >= GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE)) {
             String nodes = map.nodes().stream()
                     .filter(node -> !controller.nodeIds().contains(node.nodeId()))
                     .limit(missing)

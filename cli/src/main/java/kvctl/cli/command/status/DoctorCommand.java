@@ -19,6 +19,7 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.ClusterDiagnoser;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.client.KvException;
@@ -119,7 +120,11 @@ public final class DoctorCommand implements Callable<Integer> {
         return DoctorChecks.runAll(
                 collectLocalHostInfo(target, WipedNodeDetector.findWipedNodes(view, target.dir())),
                 view,
-                shell.diagnoser(target).diagnose(view, vitals),
+                shell.diagnoser(target)
+                        .diagnose(
+                                view,
+                                vitals,
+                                connection.sendAndAwait(client -> ClusterDiagnoser.fetchMigrations(client, view))),
                 builds,
                 samples,
                 fetchMemoryUsage(connection, view));

@@ -2,13 +2,13 @@ package kvctl.cli.command.status;
 
 import java.util.List;
 import kvctl.cli.core.diagnosis.Diagnosis;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
-import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 

@@ -5,13 +5,13 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.core.diagnosis.Diagnosis;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
-import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
@@ -37,13 +37,23 @@ final class GroupStatusPrinter {
                 rows.writeRow(
                         List.of(Color.PLAIN, leader == null || group.needsRepair() ? Color.RED : Color.GREEN),
                         group.name(),
-                        leader == null ? "none" : leader.info().name(),
+                        describeLeader(diagnosis, group),
                         replica == null ? null : (Object) replica.term(),
                         countShards(view.map(), group.group()),
                         replica == null || group.isController() ? null : (Object) replica.keys(),
                         describeReplicas(diagnosis, group));
             }
         }
+    }
+
+    /** Returns the leader's name, "none", or "unknown" if a node that could not be asked may lead the group. */
+    static String describeLeader(Diagnosis diagnosis, GroupDiagnosis group) {
+        if (group.leaderId() != 0) {
+            return diagnosis.map().nodeName(group.leaderId());
+        }
+        boolean hasUnaskedMember =
+                group.members().stream().map(diagnosis::node).anyMatch(node -> node != null && node.isUnasked());
+        return group.state() == GroupDiagnosis.State.UNKNOWN && hasUnaskedMember ? "unknown" : "none";
     }
 
     /** Returns the number of shards that the group owns, or null for the controller group, which owns none. */
@@ -64,7 +74,8 @@ final class GroupStatusPrinter {
                 .distinct()
                 .map(diagnosis::node)
                 .filter(Objects::nonNull)
-                .map(node -> group.working().contains(node.nodeId())
+                .map(node -> (group.state() == GroupDiagnosis.State.UNKNOWN ? group.connected() : group.working())
+                                        .contains(node.nodeId())
                                 && (!group.needsRepair() || node.condition() == NodeCondition.UP)
                         ? node.name()
                         : "(" + node.name() + ")")

@@ -67,13 +67,8 @@ public final class LocateCommand implements Callable<Integer> {
                                 ? null
                                 : diagnosis == null
                                         ? leaderName(map, owner, view)
-                                        : Objects.requireNonNullElse(
-                                                nodeName(
-                                                        map,
-                                                        diagnosis
-                                                                .group(owner.groupId())
-                                                                .leaderId()),
-                                                "none"),
+                                        : GroupStatusPrinter.describeLeader(
+                                                diagnosis, diagnosis.group(owner.groupId())),
                         owner == null ? List.of() : nodeNames(map, owner.nodeIds()),
                         target == null ? null : target.name());
             }

@@ -2,7 +2,7 @@ package kvctl.cli.command.status;
 
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.WipedNodeDetector;
+import kvctl.node.health.NodeReport;
 import kvctl.protocol.BuildInfo;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
@@ -51,10 +51,14 @@ record NodeRow(
             }
         }
         NodeStatus.Store store = node.status().store();
-        boolean wiped = WipedNodeDetector.isWiped(node.status());
-        boolean isNew = WipedNodeDetector.isAwaitingBootstrap(node.status());
+        NodeState state = switch (NodeReport.of(node.status()).condition()) {
+            case WIPED -> NodeState.WIPED;
+            case NEW -> NodeState.NEW;
+            case FULL -> NodeState.FULL;
+            default -> NodeState.UP;
+        };
         return new NodeRow(
-                wiped ? NodeState.WIPED : isNew ? NodeState.NEW : store.isFull() ? NodeState.FULL : NodeState.UP,
+                state,
                 node.status().pid(),
                 address,
                 groupsLed,
@@ -62,7 +66,7 @@ record NodeRow(
                 term,
                 commit,
                 applied,
-                wiped ? null : lag,
+                state == NodeState.WIPED ? null : lag,
                 store.lasts() ? node.status().dataBytes() : store.bytes(),
                 store.livePercent());
     }

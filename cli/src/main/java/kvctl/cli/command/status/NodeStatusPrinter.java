@@ -5,15 +5,16 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
-import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -35,6 +36,7 @@ final class NodeStatusPrinter {
         try (RowWriter rows = shell.openRowWriter(
                 "status",
                 Column.ofText("node"),
+                Column.ofText("side"),
                 Column.ofText("state"),
                 Column.ofText("role"),
                 Column.ofText("behind"),
@@ -50,9 +52,11 @@ final class NodeStatusPrinter {
                         .filter(group -> group.leaderId() == node.info().nodeId())
                         .map(GroupDiagnosis::name)
                         .toList();
+                List<Color> colors = rowColors(!leads.isEmpty(), condition);
                 rows.writeRow(
-                        rowColors(!leads.isEmpty(), condition),
+                        List.of(colors.get(0), Color.PLAIN, colors.get(1)),
                         node.info().name(),
+                        sideOf(diagnosis, node.info().nodeId()),
                         condition.word(),
                         node.isUp() ? describeRole(node, leads) : null,
                         lag == 0 ? null : lag + (lag == 1 ? " entry" : " entries"),
@@ -62,6 +66,16 @@ final class NodeStatusPrinter {
                         versions.get(node.info().nodeId()));
             }
         }
+    }
+
+    /** Returns the letter of a node's side of a partition, or null if the network is not split. */
+    private static @Nullable String sideOf(Diagnosis diagnosis, int nodeId) {
+        List<List<Integer>> sides = diagnosis.isSplit() ? diagnosis.sides() : List.of();
+        return IntStream.range(0, sides.size())
+                .filter(index -> sides.get(index).contains(nodeId))
+                .mapToObj(index -> index < 26 ? String.valueOf((char) ('A' + index)) : Integer.toString(index + 1))
+                .findFirst()
+                .orElse(null);
     }
 
     private static @Nullable String zoneOf(ClusterView.Node node) {
@@ -162,6 +176,10 @@ final class NodeStatusPrinter {
 
     /** Returns the colours of the columns NODE and STATE. */
     static List<Color> rowColors(boolean isLeader, NodeCondition condition) {
-        return List.of(isLeader ? Color.BOLD : Color.PLAIN, condition == NodeCondition.UP ? Color.GREEN : Color.RED);
+        return List.of(
+                isLeader ? Color.BOLD : Color.PLAIN,
+                condition == NodeCondition.UP
+                        ? Color.GREEN
+                        : condition == NodeCondition.UNKNOWN ? Color.YELLOW : Color.RED);
     }
 }

@@ -4,13 +4,13 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 import org.jspecify.annotations.Nullable;
@@ -84,7 +84,11 @@ public final class ShardsCommand implements Callable<Integer> {
     private static @Nullable GroupDiagnosis findUnavailableOwner(
             @Nullable Diagnosis diagnosis, ShardMap.@Nullable Group owner) {
         GroupDiagnosis group = diagnosis == null || owner == null ? null : diagnosis.group(owner.groupId());
-        return group == null || group.state() == GroupDiagnosis.State.AVAILABLE ? null : group;
+        return group == null
+                        || group.state() == GroupDiagnosis.State.AVAILABLE
+                        || !group.needsRepair() && group.leaderId() != 0
+                ? null
+                : group;
     }
 
     private void explainOutage(Diagnosis diagnosis) {

@@ -1,12 +1,14 @@
 package kvctl.cli.command.status;
 
 import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DomainDiagnosis;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
+import kvctl.cli.core.diagnosis.ShardDiagnosis.Verdict;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
@@ -59,9 +61,23 @@ final class StatusJsonEncoder {
             json.endContainer('}');
         }
         json.endContainer(']').beginContainer("groups", '[');
-        diagnosis.groups().forEach(group -> writeGroup(json, view, group.group(), group.state()));
-        writeFailureDomains(json.endContainer(']'), diagnosis.domains());
+        diagnosis.groups().forEach(group -> writeGroup(json, view, group));
+        writeImpairedShards(json.endContainer(']'), diagnosis);
+        writeFailureDomains(json, diagnosis.domains());
         return json.endContainer('}').toString();
+    }
+
+    /** Writes the ids of the shards with each verdict other than "available". */
+    private static void writeImpairedShards(JsonWriter json, Diagnosis diagnosis) {
+        json.beginContainer("impaired_shards", '{');
+        for (Verdict verdict : List.of(Verdict.READS_ONLY, Verdict.UNAVAILABLE, Verdict.UNKNOWN)) {
+            json.beginContainer(verdict.word(), '[');
+            diagnosis.shards().stream()
+                    .filter(shard -> shard.verdict() == verdict)
+                    .forEach(shard -> json.writeNumber(shard.shardId()));
+            json.endContainer(']');
+        }
+        json.endContainer('}');
     }
 
     private static void writeFailureDomains(JsonWriter json, DomainDiagnosis domains) {
@@ -97,8 +113,8 @@ final class StatusJsonEncoder {
         json.endContainer(']');
     }
 
-    private static void writeGroup(
-            JsonWriter json, ClusterView view, ShardMap.Group group, GroupDiagnosis.State state) {
+    private static void writeGroup(JsonWriter json, ClusterView view, GroupDiagnosis diagnosis) {
+        ShardMap.Group group = diagnosis.group();
         ClusterView.Node leader = view.leader(group.groupId());
         json.beginContainer('{').writeField("group", group.name()).writeField("group_id", group.groupId());
         json.writeField("leader", leader == null ? null : leader.info().name());
@@ -112,8 +128,8 @@ final class StatusJsonEncoder {
                         view.node(id) == null ? "" + id : view.node(id).info().name()));
         json.endContainer(']');
         writeLeaderClaims(json, view, group.groupId());
-        json.writeField("can_lose", view.quorumHealth(group).tolerableFailures())
-                .writeField("state", state.word())
+        json.writeField("can_lose", diagnosis.margin())
+                .writeField("state", diagnosis.state().word())
                 .endContainer('}');
     }
 

@@ -20,7 +20,8 @@ import picocli.CommandLine.Command;
         description = "%nThe first table has a line for each node, the second one for each group of nodes that"
                 + " share data. The group 'controller' stores no keys; it records which group has which"
                 + " shard. The last lines say which keys are available, what is wrong, and how to undo it."
-                + "%n%nNodes: STATE is up, cut off (it can't reach the majority), down, paused, not responding,"
+                + "%n%nNodes: STATE is up, cut off (it can't reach a majority), down, paused, not responding,"
+                + " unknown (this client can't ask it),"
                 + " starting, full (it has no space for writes), wiped (its data is lost) or new (it waits for"
                 + " the others). ROLE names the groups that the node leads, or else its Raft role; an old leader"
                 + " has not noticed yet that it has lost its majority. BEHIND is the number of committed log"
@@ -72,7 +73,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
      * @param versions the release that each node runs, by node id
      */
     public void printStatus(ClusterView view, Map<Integer, String> versions, Target target) {
-        printStatus(view, shell.diagnoser(target).diagnose(view, Map.of()), versions, Map.of(), target);
+        printStatus(view, shell.diagnoser(target).diagnose(view), versions, Map.of(), target);
     }
 
     /**

@@ -6,8 +6,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
-import kvctl.cli.core.diagnosis.NodeCondition;
+import kvctl.cli.core.diagnosis.ShardDiagnosis;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.shell.FaultReporter;
@@ -17,6 +16,8 @@ import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
 import kvctl.cluster.view.WipedNodeDetector;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -48,7 +49,7 @@ final class StatusSummaryPrinter {
             }
         }
         List<String> wiped = WipedNodeDetector.findWipedNodes(view, target.dir());
-        text.causesExcept(wiped).forEach(this::printProblem);
+        text.causeFinder().allExcept(wiped).forEach(new FaultReporter(shell)::print);
         diagnosis.slowDiskNodeIds().forEach(id -> printProblem(text.describeSlowDisk(id)));
         wiped.forEach(node -> printProblem(WipedNodeDetector.dataLossMessageWithHint(node)));
         if (shell.isTableOutput() && !view.map().isOfPrograms()) {
@@ -67,9 +68,10 @@ final class StatusSummaryPrinter {
     private void printAvailability(Target target) {
         // A program that listens on its own port may not use quorums. A Redis master, for example, is not elected.
         if (!view.map().isOfPrograms()
-                || diagnosis.groups().get(0).state() == GroupDiagnosis.State.UNKNOWN
+                || !diagnosis.groups().get(0).reportsRoles()
                 || !ProgramHostDir.programListensOnPort(target.dir())) {
-            boolean isBroken = diagnosis.groups().stream().anyMatch(GroupDiagnosis::needsRepair);
+            boolean isBroken = diagnosis.groups().stream().anyMatch(GroupDiagnosis::needsRepair)
+                    || diagnosis.shards().stream().anyMatch(ShardDiagnosis::isFrozen);
             shell.console()
                     .println(shell.console().colorize(isBroken ? Color.RED : Color.PLAIN, wrap(text.availability())));
         }
@@ -87,7 +89,7 @@ final class StatusSummaryPrinter {
     private void printDataLoss(Target target) {
         String commandPrefix = shell.settings().commandPrefix();
         QuorumLoss lost = view.detectQuorumLoss();
-        QuorumLoss possible = view.detectPossibleQuorumLoss();
+        QuorumLoss possible = view.detectPossibleQuorumLoss(diagnosis::mayBeLost);
         if (!lost.hasNoAffectedGroups()) {
             printProblem(lost.describe() + "\n" + lost.recoveryHint(target.name(), commandPrefix));
         } else if (target.dir() == null && !possible.hasNoAffectedGroups()) {

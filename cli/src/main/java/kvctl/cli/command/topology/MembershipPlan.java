@@ -8,8 +8,8 @@ import java.util.Map;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import kvctl.cluster.local.InitialTopologyFactory;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 
 /**
@@ -140,7 +140,7 @@ final class MembershipPlan {
     }
 
     private static List<String> confirmationFor(int remainingCount) {
-        return remainingCount < QuorumHealth.MIN_FAULT_TOLERANT_SIZE ? List.of("--yes") : List.of();
+        return remainingCount < GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE ? List.of("--yes") : List.of();
     }
 
     private List<String> nodeNames(List<Integer> nodeIds) {

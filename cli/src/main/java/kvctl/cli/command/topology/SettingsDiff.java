@@ -19,9 +19,9 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.view.Survey;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
-import kvctl.protocol.QuorumHealth;
 
 /**
  * The settings in a topology file that differ from those with which the nodes of a local cluster are running. Nodes
@@ -120,7 +120,7 @@ final class SettingsDiff {
                 && !outdatedNodes.isEmpty()
                 && (needsSimultaneousRestart()
                         || Survey.of(dir, dir.endpoints().nodes(), STATUS_TIMEOUT_MS).mapOr(stored).groups().stream()
-                                .anyMatch(group -> group.nodeIds().size() < QuorumHealth.MIN_FAULT_TOLERANT_SIZE));
+                                .anyMatch(group -> group.nodeIds().size() < GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE));
     }
 
     /** Returns whether the file gives a node the address of another one that is still in the cluster. */

@@ -9,10 +9,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import kvctl.cluster.SlowMotion;
 import kvctl.cluster.view.NetworkPartitions;
+import kvctl.node.health.FaultEffect;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.Network;
+import kvctl.node.health.NodeCondition;
+import kvctl.node.health.NodeReport;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
+import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
@@ -27,10 +34,16 @@ public final class Diagnosis {
     private final List<FaultStatus> faults;
     private final Network network;
     private final List<GroupDiagnosis> groups;
+    private final List<ShardDiagnosis> shards;
     private final List<List<Integer>> sides;
     private final List<NodeDiagnosis> nodes;
 
-    private Diagnosis(ShardMap map, Map<Integer, NodeReport> reports, List<FaultStatus> faults, Network network) {
+    private Diagnosis(
+            ShardMap map,
+            Map<Integer, NodeReport> reports,
+            Map<Integer, NodeContact> contacts,
+            List<FaultStatus> faults,
+            Network network) {
         this.map = map;
         this.reports = reports;
         this.faults = faults;
@@ -39,20 +52,43 @@ public final class Diagnosis {
                 .sorted(Comparator.comparingInt(ShardMap.Group::groupId))
                 .map(group -> GroupDiagnosis.of(group, reports, network))
                 .toList();
+        Map<Integer, MigrationStatus> migrations = MigrationStatus.merge(
+                map,
+                reports.values().stream()
+                        .flatMap(report -> report.migrations().stream())
+                        .toList());
+        this.shards = IntStream.range(0, map.shardGroups().length)
+                .mapToObj(
+                        id -> ShardDiagnosis.of(id, groupOf(map.owner(id)), groupOf(map.taker(id)), migrations.get(id)))
+                .toList();
         this.sides = network.sidesOf(nodeIds(report -> report.condition().responds()));
         List<Integer> mainSide = findMainSide();
-        this.nodes =
-                reports.keySet().stream().map(id -> diagnoseNode(id, mainSide)).toList();
+        this.nodes = reports.keySet().stream()
+                .map(id -> diagnoseNode(id, contacts.get(id), mainSide))
+                .toList();
     }
 
     /**
      * Diagnoses a cluster.
      *
-     * @param reports a report for every node of the map, by node id and in the order of the map
+     * @param contacts the result of asking each node of the map, by node id and in the order of the map
      * @param faults the active faults, as each node has reported them
      */
-    public static Diagnosis of(ShardMap map, Map<Integer, NodeReport> reports, Collection<FaultStatus> faults) {
-        return new Diagnosis(map, reports, mergeById(faults), Network.of(reports, faults));
+    public static Diagnosis of(ShardMap map, Map<Integer, NodeContact> contacts, Collection<FaultStatus> faults) {
+        Map<Integer, NodeReport> reports = new LinkedHashMap<>();
+        contacts.forEach((id, contact) -> reports.put(id, contact.report()));
+        Network network = Network.of(map, reports, faults);
+        Map<Integer, NodeReport> weighed = new LinkedHashMap<>(reports);
+        contacts.forEach((id, contact) -> {
+            if (contact.isUnknown(id, map.nodeName(id), reports, network)) {
+                weighed.put(id, NodeReport.ofUnresponsive(NodeCondition.UNKNOWN));
+            }
+        });
+        return new Diagnosis(map, weighed, contacts, mergeById(faults), network);
+    }
+
+    private @Nullable GroupDiagnosis groupOf(ShardMap.@Nullable Group group) {
+        return group == null ? null : group(group.groupId());
     }
 
     /** Combines the rules that the nodes report for the same fault, and puts the oldest fault first. */
@@ -101,7 +137,7 @@ public final class Diagnosis {
         return best;
     }
 
-    private NodeDiagnosis diagnoseNode(int id, List<Integer> mainSide) {
+    private NodeDiagnosis diagnoseNode(int id, NodeContact contact, List<Integer> mainSide) {
         NodeReport report = reports.get(id);
         NodeCondition condition = report.condition();
         List<Integer> unreachable = condition.responds()
@@ -110,7 +146,8 @@ public final class Diagnosis {
                         .toList()
                 : List.of();
         boolean isCutOff = (condition == NodeCondition.UP || condition == NodeCondition.FULL)
-                && (!mainSide.contains(id) || groups.stream().anyMatch(group -> isCutOffInGroup(id, group)));
+                && !unreachable.isEmpty()
+                && isCutOff(id, mainSide);
         List<FaultStatus> causes = faults.stream()
                 .filter(fault -> hasRule(
                         fault,
@@ -123,9 +160,32 @@ public final class Diagnosis {
                 id,
                 map.nodeName(id),
                 isCutOff ? NodeCondition.CUT_OFF : condition,
-                report.process(),
+                contact.process(),
+                contact.rejectsClient(),
                 unreachable,
                 causes);
+    }
+
+    /** Returns whether the network keeps a node from being useful. A node that is part of any majority is not cut off. */
+    private boolean isCutOff(int id, List<Integer> mainSide) {
+        if (isInAnyMajority(id)) {
+            return false;
+        }
+        boolean isOnServingSide = sides.stream()
+                .anyMatch(
+                        side -> side.contains(id) && !groupsWithMajorityIn(side).isEmpty());
+        return !mainSide.contains(id) && !isOnServingSide
+                || groups.stream().anyMatch(group -> isCutOffInGroup(id, group));
+    }
+
+    boolean isInAnyMajority(int id) {
+        return groups.stream()
+                .anyMatch(group -> hasMajority(group) && group.connected().contains(id));
+    }
+
+    private static boolean hasMajority(GroupDiagnosis group) {
+        return group.leaderId() != 0
+                || 2 * group.connected().size() > group.members().size();
     }
 
     /** Returns whether a member cannot reach its leader or, if there is no majority, the other working members. */
@@ -133,14 +193,16 @@ public final class Diagnosis {
         if (!group.members().contains(id)) {
             return false;
         }
-        if (group.state() != GroupDiagnosis.State.NO_MAJORITY) {
-            return group.leaderId() != 0 && !network.areConnected(id, group.leaderId());
+        if (hasMajority(group)) {
+            return group.leaderId() == 0
+                    ? network.connectedTo(id, group.connected()).isEmpty()
+                    : !network.areConnected(id, group.leaderId());
         }
         // A member on another side is cut off only if that is not the main side.
-        return !group.working().contains(id)
-                && sides.stream().anyMatch(side -> side.contains(id) && side.containsAll(group.working()))
-                && network.connectedTo(id, group.working()).size()
-                        < group.working().size();
+        return !group.connected().contains(id)
+                && sides.stream().anyMatch(side -> side.contains(id) && side.containsAll(group.connected()))
+                && network.connectedTo(id, group.connected()).size()
+                        < group.connected().size();
     }
 
     private static boolean fillsDisk(Fault rule, int nodeId) {
@@ -185,13 +247,28 @@ public final class Diagnosis {
                 .orElse(null);
     }
 
+    /** Returns the shards in the order of their ids. */
+    public List<ShardDiagnosis> shards() {
+        return shards;
+    }
+
+    /** Returns whether the cluster may have lost a node for good: it is not running, or no other node reaches it. */
+    public boolean mayBeLost(int nodeId) {
+        return node(nodeId) != null && node(nodeId).condition() != NodeCondition.UNKNOWN && !isStalledByFault(nodeId);
+    }
+
+    private boolean isStalledByFault(int nodeId) {
+        return node(nodeId).condition() == NodeCondition.NOT_RESPONDING
+                && network.effectBetween(nodeId, nodeId) != FaultEffect.NONE;
+    }
+
     public DomainDiagnosis domains() {
         return new DomainDiagnosis(this);
     }
 
     /** Returns the nodes whose disk has stayed much slower than those of their peers. */
     public List<Integer> slowDiskNodeIds() {
-        return nodeIds(NodeReport::hasSlowDisk);
+        return nodeIds(report -> report.status() != null && report.status().hasSlowDisk());
     }
 
     /** Returns the sides into which the responding nodes are divided. Without a partition there is at most one. */
@@ -199,12 +276,35 @@ public final class Diagnosis {
         return sides;
     }
 
+    /** Returns whether a partition is best shown as its sides, which is not so if it has only cut off single nodes. */
+    public boolean isSplit() {
+        return sides.stream()
+                        .filter(side -> side.size() > 1 || node(side.get(0)).condition() != NodeCondition.CUT_OFF)
+                        .count()
+                > 1;
+    }
+
+    /** Returns the injected faults that block a link between two sides. */
+    List<FaultStatus> faultsBetweenSides() {
+        return faults.stream()
+                .filter(fault -> hasRule(
+                        fault,
+                        rule -> rule instanceof Fault.OfLink link
+                                && FaultEffect.of(rule) == FaultEffect.BLOCKS
+                                && sides.stream()
+                                        .anyMatch(side -> side.contains(link.from()) != side.contains(link.to()))
+                                && reports.containsKey(link.from())
+                                && reports.containsKey(link.to())
+                                && node(link.from()).condition().responds()
+                                && node(link.to()).condition().responds()))
+                .toList();
+    }
+
     /** Returns the groups whose majority is on one side of a partition. */
     List<GroupDiagnosis> groupsWithMajorityIn(List<Integer> side) {
         return groups.stream()
-                .filter(group -> group.state() != GroupDiagnosis.State.NO_MAJORITY
-                        && !group.working().isEmpty()
-                        && side.containsAll(group.working()))
+                .filter(group ->
+                        hasMajority(group) && group.connected().stream().anyMatch(side::contains))
                 .toList();
     }
 
@@ -224,21 +324,29 @@ public final class Diagnosis {
         return faults;
     }
 
-    /** Returns the active faults that are not the cause of any node's condition, such as delays. */
+    /** Returns the active faults that are not the cause of any node's condition or of a split, such as delays. */
     public List<FaultStatus> otherFaults() {
+        List<FaultStatus> splitting = isSplit() ? faultsBetweenSides() : List.of();
         return faults.stream()
+                .filter(fault -> !splitting.contains(fault))
                 .filter(fault -> nodes.stream().noneMatch(node -> node.causes().contains(fault)))
                 .toList();
     }
 
-    /** Returns whether all nodes are up, all groups have a leader, and no fault is active. */
+    /** Returns whether all nodes are up, all groups and shards are available, no fault is active and no move is paused. */
     public boolean isHealthy() {
         return faults.isEmpty()
                 && !network.hasBlockedLinks()
                 && nodes.stream().allMatch(node -> node.condition() == NodeCondition.UP)
                 && groups.stream()
-                        .allMatch(group -> group.state() == GroupDiagnosis.State.AVAILABLE
-                                || group.state() == GroupDiagnosis.State.UNKNOWN);
+                        .allMatch(group -> group.state() == GroupDiagnosis.State.AVAILABLE || !group.reportsRoles())
+                && shards.stream().noneMatch(ShardDiagnosis::isFrozen)
+                && !areMovesPaused();
+    }
+
+    /** Returns whether shards are moving, and will not arrive until someone resumes the migrations. */
+    public boolean areMovesPaused() {
+        return map.moves() > 0 && map.steering().needsResume();
     }
 
     // --- remedies ---
@@ -271,7 +379,9 @@ public final class Diagnosis {
         List<FaultStatus> remaining = faults.stream()
                 .filter(fault -> !commands.contains(healCommand(fault)))
                 .toList();
-        boolean isInMemory = reports.values().stream().anyMatch(NodeReport::isInMemory);
+        boolean isInMemory = reports.values().stream()
+                .anyMatch(report ->
+                        report.status() != null && !report.status().store().lasts());
         Map<Integer, NodeReport> repaired = new LinkedHashMap<>(reports);
         for (NodeDiagnosis node : nodes) {
             int id = node.nodeId();
@@ -288,8 +398,9 @@ public final class Diagnosis {
         }
         Network repairedNetwork = network.withFaults(remaining);
         return broken.stream()
-                .noneMatch(group -> GroupDiagnosis.of(group.group(), repaired, repairedNetwork)
-                        .needsRepair());
+                .map(group -> GroupDiagnosis.of(group.group(), repaired, repairedNetwork))
+                .noneMatch(group ->
+                        group.needsRepair() || group.state() == GroupDiagnosis.State.UNKNOWN && group.reportsRoles());
     }
 
     private Map<Integer, NodeReport.Replica> followerOfAllGroups(int nodeId) {

@@ -1,20 +1,17 @@
 package kvctl.cli.core.diagnosis;
 
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import kvctl.cli.core.diagnosis.GroupDiagnosis.State;
-import kvctl.cluster.local.NodeRun;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.GroupDiagnosis.State;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.FaultStatus;
-import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.Role;
-import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
 import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +23,6 @@ import org.jspecify.annotations.Nullable;
 public final class DiagnosisText {
     private static final int MAX_LISTED_NAMES = 6;
     private static final int MAX_LISTED_REMEDIES = 3;
-    private static final int MAX_LISTED_MAJORITIES = 3;
 
     private final Diagnosis diagnosis;
     private final String commandPrefix;
@@ -80,129 +76,12 @@ public final class DiagnosisText {
 
     /** Says which keys are available and how many more nodes may fail, as {@code status} shows it. */
     public String availability() {
-        String outage = describeOutage(false);
-        if (outage != null) {
-            return outage;
-        }
-        List<GroupDiagnosis> electing = dataGroups(group -> group.state() == State.ELECTING);
-        if (!electing.isEmpty()) {
-            return "Requests wait while " + groupNames(electing) + (electing.size() == 1 ? " elects" : " elect")
-                    + " a leader." + describeController();
-        }
-        List<GroupDiagnosis> all = dataGroups(group -> true);
-        int margin = all.stream().mapToInt(GroupDiagnosis::margin).min().orElse(0);
-        List<Integer> critical = all.stream()
-                .filter(group -> group.margin() == 0)
-                .flatMap(group -> group.working().stream())
-                .distinct()
-                .sorted()
-                .toList();
-        boolean isDegraded = all.stream()
-                .anyMatch(group -> group.working().size() < group.members().size());
-        String more = isDegraded ? " too" : "";
-        String blockedMoves = describeBlockedMoves();
-        return (blockedMoves == null ? "All keys" : blockedMoves + " All other keys")
-                + (margin == 0
-                        ? " are available, but would not be if " + nodeNames(critical, "or") + " failed" + more
-                        : " are available, and would still be if "
-                                + (margin == 1 ? "any one" : "any " + margin) + (isDegraded ? " more" : "")
-                                + (margin == 1 ? " node" : " nodes") + " failed")
-                + "." + describeController();
-    }
-
-    /** Describes the shards that may be frozen and cannot arrive, or returns null if there are none. */
-    private @Nullable String describeBlockedMoves() {
-        boolean isPaused = arePausedWhileFrozen();
-        long count = Arrays.stream(diagnosis.map().movingTo())
-                .filter(target -> target != ShardMap.NO_GROUP)
-                .mapToObj(diagnosis::group)
-                .filter(target -> isPaused || target != null && target.needsRepair())
-                .count();
-        return count == 0
-                ? null
-                : "The keys of " + Words.formatCount((int) count, "moving shard") + " may be unavailable, because "
-                        + (isPaused ? "moves are paused." : "the target has no majority.");
-    }
-
-    private boolean arePausedWhileFrozen() {
-        return diagnosis.map().steering().pauseAt() == MigrationPhase.FREEZE;
+        return new AvailabilityText(diagnosis, this).describePresent();
     }
 
     /** Says what a fault that has just been injected does to reads and writes. */
     public String effect() {
-        String outage = describeOutage(true);
-        if (outage != null) {
-            return outage;
-        }
-        List<GroupDiagnosis> all = dataGroups(group -> true);
-        String verb = all.stream().anyMatch(group -> group.state() == State.ELECTING)
-                ? "Reads and writes continue after an election"
-                : "Reads and writes continue";
-        List<Integer> working = all.get(0).working().stream().sorted().toList();
-        boolean isSameMajority = all.stream()
-                .allMatch(group -> group.working().size() == working.size() && working.containsAll(group.working()));
-        String reason;
-        if (all.stream()
-                .allMatch(group -> group.working().size() == group.members().size())) {
-            reason = "";
-        } else if (isSameMajority && working.size() > 1) {
-            reason = ", because " + nodeNames(working, "and") + " are a majority";
-        } else if (all.size() <= MAX_LISTED_MAJORITIES && diagnosis.sides().size() > 1) {
-            reason = ", because every group keeps a majority: "
-                    + all.stream()
-                            .map(group -> group.name() + " on " + nodeNames(group.working(), "and"))
-                            .collect(Collectors.joining("; "));
-        } else {
-            reason = ", because every group keeps a majority";
-        }
-        return verb + reason + "." + describeController();
-    }
-
-    /** Describes the keys that cannot be written, or returns null if all can once the elections have ended. */
-    private @Nullable String describeOutage(boolean isPrediction) {
-        List<GroupDiagnosis> all = dataGroups(group -> true);
-        if (all.isEmpty()) {
-            return "No group stores keys yet." + describeController();
-        }
-        if (all.get(0).state() == State.UNKNOWN) {
-            return all.get(0).working().size() + " of " + all.get(0).members().size()
-                    + " nodes are running and connected; the program does not report roles.";
-        }
-        List<String> sentences = new ArrayList<>();
-        int brokenCount = 0;
-        for (State state : List.of(State.NO_MAJORITY, State.FULL)) {
-            List<GroupDiagnosis> broken = dataGroups(group -> group.state() == state);
-            brokenCount += broken.size();
-            if (!broken.isEmpty()) {
-                sentences.add(describeBrokenGroups(broken, broken.size() == all.size(), isPrediction));
-            }
-        }
-        if (brokenCount == 0) {
-            return null;
-        }
-        return String.join(" ", sentences)
-                + (brokenCount < all.size() ? " The other keys are available." + describeController() : "");
-    }
-
-    private String describeBrokenGroups(List<GroupDiagnosis> broken, boolean isAll, boolean isPrediction) {
-        boolean isFull = broken.get(0).state() == State.FULL;
-        String effect = (isFull ? "Writes" : "Reads and writes")
-                + (isPrediction ? " will fail" : " fail")
-                + (isAll ? "" : " for the keys of " + groupNames(broken));
-        String subject = isAll && broken.size() > 1
-                ? "no group has a majority"
-                : (isAll ? groupNames(broken) : broken.size() == 1 ? "it" : "they")
-                        + (broken.size() == 1 ? " has" : " have") + " no majority";
-        return effect + ": " + describeMissingMembers(broken) + ", so " + subject + (isFull ? " with space." : ".");
-    }
-
-    private String describeController() {
-        GroupDiagnosis controller = diagnosis.group(ShardMap.CONTROLLER);
-        return controller != null
-                        && controller.needsRepair()
-                        && !diagnosis.map().isOfPrograms()
-                ? " Shards can't move, because the controller has no majority."
-                : "";
+        return new AvailabilityText(diagnosis, this).describeEffect();
     }
 
     /** Says why groups that are not available accept no writes, as in {@code g2 has no majority: n4 and n5 are down}. */
@@ -212,32 +91,62 @@ public final class DiagnosisText {
         List<GroupDiagnosis> named = broken.isEmpty() ? groups : broken;
         String subject = groupNames(named) + (named.size() == 1 ? " has" : " have");
         boolean isFull = broken.stream().allMatch(group -> group.state() == State.FULL);
+        if (broken.isEmpty() && groups.stream().anyMatch(group -> group.state() == State.UNKNOWN)) {
+            return "The state of " + groupNames(groups) + " is unknown" + describeUncertainty(groups) + ".";
+        }
         return broken.isEmpty()
                 ? subject + " not elected a leader yet."
                 : subject + " no majority" + (isFull ? " with space: " : ": ") + describeMissingMembers(broken) + ".";
+    }
+
+    /** Continues a sentence on groups in the state {@code unknown} with the reason. */
+    public String describeUncertainty(List<GroupDiagnosis> groups) {
+        AvailabilityText text = new AvailabilityText(diagnosis, this);
+        String unasked = text.describeUnaskedMembers(groups);
+        return unasked == null ? " because of " + text.describeTimingFaults(groups) : ": " + unasked;
     }
 
     /** Says why members of the groups do not count, as in {@code n1 is down and n3 is cut off}. */
     public String describeMissingMembers(Collection<GroupDiagnosis> groups) {
         return describeConditions(diagnosis.nodes().stream()
                 .filter(node -> groups.stream().anyMatch(group -> isMissing(node, group)))
-                .map(node -> groups.stream().anyMatch(group -> group.full().contains(node.nodeId()))
-                        ? node.withCondition(NodeCondition.FULL)
+                .map(node -> node.condition() == NodeCondition.UP && isCutOffIn(groups, node)
+                        ? node.withCondition(NodeCondition.CUT_OFF)
                         : node)
                 .toList());
+    }
+
+    /** Returns whether a node is cut off from one of the groups, although it may be part of another one's majority. */
+    private boolean isCutOffIn(Collection<GroupDiagnosis> groups, NodeDiagnosis node) {
+        return diagnosis.isInAnyMajority(node.nodeId())
+                && groups.stream()
+                        .anyMatch(group -> group.members().contains(node.nodeId())
+                                && !group.connected().contains(node.nodeId())
+                                && group.connected().stream().anyMatch(node.unreachablePeers()::contains));
     }
 
     /** A working member may be cut off from the main side, which matters only if its group has no majority. */
     private static boolean isMissing(NodeDiagnosis node, GroupDiagnosis group) {
         return group.members().contains(node.nodeId())
-                && (group.state() == State.NO_MAJORITY || !group.working().contains(node.nodeId()));
+                && (group.state() == State.NO_MAJORITY
+                        ? node.condition() != NodeCondition.FULL
+                                || !group.connected().contains(node.nodeId())
+                        : !group.working().contains(node.nodeId()));
     }
 
     /** Names the condition of each of a group's members that is not up. */
     public String describeConditions(List<NodeDiagnosis> members) {
         List<String> clauses = new ArrayList<>();
         groupBy(members, node -> node.condition() == NodeCondition.UP ? null : node.condition())
-                .forEach((condition, nodes) -> clauses.add(subjectAndVerb(nodes, "is", "are") + condition.word()));
+                .forEach((condition, nodes) -> clauses.add(
+                        condition == NodeCondition.UNKNOWN
+                                ? "this client can't ask "
+                                        + list(
+                                                nodes.stream()
+                                                        .map(NodeDiagnosis::name)
+                                                        .toList(),
+                                                "and")
+                                : subjectAndVerb(nodes, "is", "are") + condition.word()));
         // A member that is up but recovering, or that could not win an election, has no condition of its own.
         if (clauses.isEmpty()) {
             return "too few replicas are up to date";
@@ -303,117 +212,42 @@ public final class DiagnosisText {
 
     // --- the causes ---
 
+    public CauseFinder causeFinder() {
+        return new CauseFinder(diagnosis, this);
+    }
+
     /** Returns one line for each cause of a problem, which ends with the command that removes it if there is one. */
     public List<String> causes() {
-        return causesExcept(List.of());
-    }
-
-    /** Returns the {@link #causes}, without those of the nodes that the caller explains itself. */
-    public List<String> causesExcept(Collection<String> nodeNames) {
-        List<String> lines = new ArrayList<>();
-        groupBy(
-                        diagnosis.nodes(),
-                        node -> node.condition() == NodeCondition.UP || nodeNames.contains(node.name())
-                                ? null
-                                : causeKey(node))
-                .values()
-                .forEach(nodes -> lines.add(describeCause(nodes)));
-        diagnosis.otherFaults().forEach(fault -> lines.add(faultName(fault) + " is active." + undo(List.of(fault))));
-        for (NodeDiagnosis node : diagnosis.nodes()) {
-            List<Integer> peers = node.unreachablePeers().stream()
-                    .filter(peer -> peer > node.nodeId()
-                            && diagnosis.network().isBroken(node.nodeId(), peer)
-                            && !isCutOffByNetwork(diagnosis.node(peer)))
-                    .toList();
-            if (!peers.isEmpty() && !isCutOffByNetwork(node)) {
-                lines.add(node.name() + " has no connection to " + nodeNames(peers, "and") + ". Check the network.");
-            }
-        }
-        if (arePausedWhileFrozen() && describeBlockedMoves() != null) {
-            lines.add("Moves are paused at freeze. undo: " + command("migrate resume"));
-        }
-        return lines;
-    }
-
-    /** Returns whether the node's own sentence already blames the network. */
-    private static boolean isCutOffByNetwork(NodeDiagnosis node) {
-        return node.condition() == NodeCondition.CUT_OFF && node.causes().isEmpty();
-    }
-
-    private static List<Object> causeKey(NodeDiagnosis node) {
-        return Arrays.asList(node.condition(), node.condition().responds() ? null : node.process(), node.causes());
-    }
-
-    /** Describes nodes that have the same condition for the same reason. */
-    public String describeCause(List<NodeDiagnosis> nodes) {
-        NodeDiagnosis first = nodes.get(0);
-        String state = subjectAndVerb(nodes, "is", "are") + first.condition().word();
-        String names = nodes.stream().map(NodeDiagnosis::name).collect(Collectors.joining(" "));
-        if (!first.causes().isEmpty()) {
-            String faults =
-                    list(first.causes().stream().map(DiagnosisText::faultName).toList(), "and");
-            return state + " because of " + faults + "." + undo(first.causes());
-        }
-        String logs = first.process() == null
-                ? nodes.size() == 1 ? " Check its process and its log." : " Check their processes and their logs."
-                : " " + quoteCommand("cluster logs " + first.name()) + " shows what happened.";
-        return switch (first.condition()) {
-            case CUT_OFF ->
-                state + " from " + describePeers(nodes) + ", and no fault is active there. Check the network.";
-            case FULL -> state + ". Free up space, or delete keys.";
-            case WIPED -> state + ", and the others have not accepted the empty disk yet.";
-            case NEW -> state + ", with an empty disk. A new cluster starts once all its nodes are running.";
-            case PAUSED -> state + ". undo: " + command("resume " + names);
-            case DOWN ->
-                first.process() == null ? state + "." + logs : describeExit(nodes, logs) + command("start " + names);
-            case NOT_RESPONDING -> state + "." + logs;
-            default -> state + ".";
-        };
-    }
-
-    private String describePeers(List<NodeDiagnosis> nodes) {
-        List<Integer> others = nodes.stream()
-                .flatMap(node -> node.unreachablePeers().stream())
-                .filter(peer -> nodes.stream().noneMatch(node -> node.nodeId() == peer))
-                .distinct()
+        return causeFinder().allExcept(List.of()).stream()
+                .map(cause -> cause.format(" "))
                 .toList();
-        return others.isEmpty() ? "each other" : nodeNames(others, "and");
     }
 
-    private String describeExit(List<NodeDiagnosis> nodes, String logs) {
-        NodeRun.State process = nodes.get(0).process();
-        if (process == NodeRun.State.KILLED || process == NodeRun.State.STOPPED) {
-            return subjectAndVerb(nodes, "was", "were") + process.text() + ". undo: ";
-        }
-        return process == NodeRun.State.DIED
-                ? subjectAndVerb(nodes, "has", "have") + "crashed." + logs + " hint: "
-                : subjectAndVerb(nodes, "is", "are") + "down. hint: ";
-    }
-
-    private String undo(List<FaultStatus> faults) {
-        return " undo: "
-                + command("heal " + faults.stream().map(FaultStatus::id).collect(Collectors.joining(" ")));
+    /** Returns the sides of a partition as the {@code partition} command takes them: {@code n1 n2 | n3 n4 n5}. */
+    public String describeSides() {
+        return diagnosis.sides().stream()
+                .map(side -> side.stream().map(diagnosis.map()::nodeName).collect(Collectors.joining(" ")))
+                .collect(Collectors.joining(" | "));
     }
 
     // --- helpers ---
 
-    /** Returns the groups that store keys. A group that has just joined or is leaving may have no shard. */
-    private List<GroupDiagnosis> dataGroups(Predicate<GroupDiagnosis> filter) {
-        ShardMap map = diagnosis.map();
-        return diagnosis.groups().stream()
-                .filter(group -> map.isOfPrograms()
-                        || !group.isController()
-                                && Arrays.stream(map.shardGroups())
-                                        .anyMatch(id -> id == group.group().groupId()))
-                .filter(filter)
-                .toList();
+    static String shardNames(List<ShardDiagnosis> shards) {
+        return shards.size() > MAX_LISTED_NAMES
+                ? shards.size() + " shards"
+                : Words.pluralize(shards.size(), "shard") + " "
+                        + list(
+                                shards.stream()
+                                        .map(shard -> Integer.toString(shard.shardId()))
+                                        .toList(),
+                                "and");
     }
 
-    private static String groupNames(List<GroupDiagnosis> groups) {
+    static String groupNames(List<GroupDiagnosis> groups) {
         return list(groups.stream().map(GroupDiagnosis::name).toList(), "and");
     }
 
-    private static String subjectAndVerb(List<NodeDiagnosis> nodes, String singular, String plural) {
+    static String subjectAndVerb(List<NodeDiagnosis> nodes, String singular, String plural) {
         return list(nodes.stream().map(NodeDiagnosis::name).toList(), "and") + " "
                 + (nodes.size() == 1 ? singular : plural) + " ";
     }

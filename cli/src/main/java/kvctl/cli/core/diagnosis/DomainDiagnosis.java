@@ -2,9 +2,9 @@ package kvctl.cli.core.diagnosis;
 
 import java.util.List;
 import java.util.Locale;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.FailureDomains;
 import kvctl.node.topology.FailureDomains.Domain;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +33,9 @@ public final class DomainDiagnosis {
     /** Returns the names of the groups that have a majority, and would lose it with a domain. */
     public List<String> groupsThatNeed(Domain domain) {
         return diagnosis.groups().stream()
-                .filter(group -> !group.needsRepair() && countIn(domain, group.working()) > group.margin())
+                .filter(group -> !group.needsRepair()
+                        && 2 * (group.working().size() - countIn(domain, group.working()))
+                                <= group.members().size())
                 .map(GroupDiagnosis::name)
                 .toList();
     }
@@ -51,7 +53,9 @@ public final class DomainDiagnosis {
 
     /** Says which losses the cluster survives. Returns null if the availability of its groups says it all. */
     public @Nullable String describe() {
-        if (zonesAndHosts().isEmpty() || diagnosis.groups().stream().anyMatch(GroupDiagnosis::needsRepair)) {
+        if (zonesAndHosts().isEmpty()
+                || diagnosis.groups().stream()
+                        .anyMatch(group -> group.needsRepair() || group.certainty() != GroupDiagnosis.Certainty.FULL)) {
             return null;
         }
         boolean isDegraded = diagnosis.groups().stream()
@@ -99,7 +103,7 @@ public final class DomainDiagnosis {
     /** Returns whether a group fits into the domains with a minority in each. A rebalance first grows a small group. */
     private boolean canBeSpread(ShardMap.Group group) {
         int size =
-                Math.max(QuorumHealth.MIN_FAULT_TOLERANT_SIZE, group.nodeIds().size());
+                Math.max(GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE, group.nodeIds().size());
         int capacity = domains.domains().stream()
                 .mapToInt(domain ->
                         Math.min((size - 1) / 2, domains.nodeIdsIn(domain).size()))

@@ -91,12 +91,15 @@ public final class FaultText {
                 .toList();
         if (sides.stream().mapToInt(List::size).sum() != nodeIds.size()) {
             return "Messages " + describeLinks() + " are blocked.";
-        } else if (sides.size() == 2) {
-            return names(sides.get(0)) + (sides.get(0).size() == 1 ? " is" : " are") + " cut off from "
-                    + names(sides.get(1)) + ".";
+        } else if (sides.size() == 2 && sides.get(0).size() == 1) {
+            return names(sides.get(0)) + " is cut off from " + names(sides.get(1)) + ".";
         }
-        return "The cluster is split into " + sides.size() + " sides: "
-                + sides.stream().map(this::commaSeparated).collect(Collectors.joining(" | ")) + ".";
+        return "The network is split into "
+                + sides.stream()
+                        .sorted(Comparator.comparingInt(side -> nodeIds.indexOf(side.get(0))))
+                        .map(side -> side.stream().map(map::nodeName).collect(Collectors.joining(" ")))
+                        .collect(Collectors.joining(" | "))
+                + ".";
     }
 
     private String describeShare(int chance) {

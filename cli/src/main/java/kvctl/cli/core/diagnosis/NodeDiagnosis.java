@@ -2,6 +2,7 @@ package kvctl.cli.core.diagnosis;
 
 import java.util.List;
 import kvctl.cluster.local.NodeRun;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.FaultStatus;
 import org.jspecify.annotations.Nullable;
 
@@ -9,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  * The state of a node, and its cause.
  *
  * @param process the state of the node's process, or null if the commands on this machine do not control it
+ * @param rejectsClient whether the node has rejected the client's token or certificate
  * @param unreachablePeers the responding nodes to which it is not connected
  * @param causes the injected faults that have cut it off or filled its disk
  */
@@ -17,10 +19,16 @@ public record NodeDiagnosis(
         String name,
         NodeCondition condition,
         NodeRun.@Nullable State process,
+        boolean rejectsClient,
         List<Integer> unreachablePeers,
         List<FaultStatus> causes) {
     NodeDiagnosis withCondition(NodeCondition other) {
-        return new NodeDiagnosis(nodeId, name, other, process, unreachablePeers, causes);
+        return new NodeDiagnosis(nodeId, name, other, process, rejectsClient, unreachablePeers, causes);
+    }
+
+    /** Returns whether the node may be running, although the client has no report from it. */
+    public boolean isUnasked() {
+        return condition == NodeCondition.UNKNOWN || condition == NodeCondition.NOT_RESPONDING;
     }
 
     /** Returns the command that brings the node's process back, without {@code kvctl}, or null if there is none. */

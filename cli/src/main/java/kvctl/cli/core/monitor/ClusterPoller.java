@@ -235,7 +235,8 @@ public final class ClusterPoller implements AutoCloseable {
             // cluster.
             return NodeState.DOWN;
         }
-        boolean refusesConnections = result != null && result.diagnostics() == null && !result.isTimedOut();
+        boolean refusesConnections =
+                result != null && result.diagnostics() == null && !result.isTimedOut() && !result.isRejected();
         NodeState previous = states.get(member.nodeId());
         boolean wasTerminated = previous != null
                 && !Set.of(NodeState.UP, NodeState.OLDER, NodeState.SILENT, NodeState.PAUSED, NodeState.DOWN)

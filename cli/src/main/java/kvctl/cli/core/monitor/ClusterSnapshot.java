@@ -4,15 +4,15 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import kvctl.cli.core.diagnosis.Diagnosis;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
-import kvctl.cli.core.diagnosis.NodeReport;
+import kvctl.cli.core.diagnosis.NodeContact;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cli.core.monitor.ShardLoadMeter.ShardLoad;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.NodeReport;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight;
-import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
 import org.jspecify.annotations.Nullable;
@@ -40,8 +40,8 @@ public record ClusterSnapshot(
      * @param diagnostics the node's most recent diagnostics, however old; null if it has never responded
      * @param shards the size and load of the node's shards, which are fetched only while a web UI is open
      * @param entries the last entries of the node's logs, which are fetched only while a web UI is open
-     * @param migrations the node's view of shard migrations, which is at most about a second old
-     * @param health the node's storage and links, which are at most about a second old
+     * @param report what the node last reported. Its status, links and migrations are at most about a second old.
+     * @param rejectsClient whether the node has rejected the client's token or certificate
      */
     public record ObservedNode(
             NodeState state,
@@ -49,15 +49,16 @@ public record ClusterSnapshot(
             List<FaultStatus> faults,
             List<ShardLoad> shards,
             List<EntryText> entries,
-            List<MigrationStatus> migrations,
-            Health health) {
+            NodeReport report,
+            boolean rejectsClient) {
+        /** Creates the state of a node that has not been asked for its status and its links. */
         public ObservedNode(
                 NodeState state,
                 @Nullable NodeSight diagnostics,
                 List<FaultStatus> faults,
                 List<ShardLoad> shards,
                 List<EntryText> entries) {
-            this(state, diagnostics, faults, shards, entries, List.of(), Health.UNKNOWN);
+            this(state, diagnostics, faults, shards, entries, NodeReport.of(diagnostics, null, true), false);
         }
 
         public ObservedNode(NodeState state, @Nullable NodeSight diagnostics, List<FaultStatus> faults) {
@@ -73,39 +74,11 @@ public record ClusterSnapshot(
             return diagnostics == null || !isResponsive() ? null : diagnostics.replica(groupId);
         }
 
-        private NodeReport toReport(ShardMap map) {
-            if (!isResponsive()) {
-                return NodeReport.ofUnresponsive(state.condition(), state.process());
-            }
-            Map<Integer, NodeReport.Replica> replicas = new LinkedHashMap<>();
-            for (NodeSight.Replica each : diagnostics == null ? List.<NodeSight.Replica>of() : diagnostics.replicas()) {
-                List<NodeStatus.Peer> peers = each.peers().stream()
-                        .map(peer -> new NodeStatus.Peer(peer.nodeId(), peer.matchIndex(), peer.alive()))
-                        .toList();
-                replicas.put(
-                        each.groupId(),
-                        new NodeReport.Replica(each.role(), each.term(), each.leaderId(), each.lastIndex(), peers));
-            }
-            return new NodeReport(
-                    NodeReport.conditionOf(replicas.values(), health.isFull()),
-                    null,
-                    replicas,
-                    NodeReport.idsOf(map, health.disconnectedPeers()),
-                    health.hasJustStarted(),
-                    false,
-                    health.hasSlowDisk());
+        private NodeContact toContact() {
+            return isResponsive()
+                    ? new NodeContact(report, null, false)
+                    : new NodeContact(NodeReport.ofUnresponsive(state.condition()), state.process(), rejectsClient);
         }
-    }
-
-    /**
-     * The facts about a node that a diagnosis needs in addition to its replicas and faults.
-     *
-     * @param disconnectedPeers the names of the nodes to which it reports no connection
-     * @param hasJustStarted whether it may still be opening its connections, so that missing ones prove nothing
-     */
-    public record Health(boolean isFull, List<String> disconnectedPeers, boolean hasJustStarted, boolean hasSlowDisk) {
-        /** The health of a node that has not been asked. Only injected faults count as blocking its links. */
-        public static final Health UNKNOWN = new Health(false, List.of(), true, false);
     }
 
     public ClusterSnapshot(
@@ -131,11 +104,11 @@ public record ClusterSnapshot(
 
     /** Diagnoses the cluster. Each call computes the diagnosis again. */
     public Diagnosis diagnose() {
-        Map<Integer, NodeReport> reports = new LinkedHashMap<>();
+        Map<Integer, NodeContact> contacts = new LinkedHashMap<>();
         map.nodes()
                 .forEach(member ->
-                        reports.put(member.nodeId(), node(member.nodeId()).toReport(map)));
-        return Diagnosis.of(map, reports, activeFaults());
+                        contacts.put(member.nodeId(), node(member.nodeId()).toContact()));
+        return Diagnosis.of(map, contacts, activeFaults());
     }
 
     /**
@@ -149,7 +122,8 @@ public record ClusterSnapshot(
         }
         return group.margin()
                 - (int) group.working().stream()
-                        .filter(id -> node(id).replica(groupId).leaderId() != group.leaderId())
+                        .map(id -> node(id).replica(groupId))
+                        .filter(replica -> replica != null && replica.leaderId() != group.leaderId())
                         .count();
     }
 
@@ -169,7 +143,7 @@ public record ClusterSnapshot(
     public Map<Integer, MigrationStatus> migrations() {
         List<MigrationStatus> reports = nodes.values().stream()
                 .filter(ObservedNode::isResponsive)
-                .flatMap(node -> node.migrations().stream())
+                .flatMap(node -> node.report().migrations().stream())
                 .toList();
         return MigrationStatus.merge(map, reports);
     }

@@ -3,8 +3,8 @@ package kvctl.cli.core.monitor;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
-import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.ShardMap;
 

@@ -109,6 +109,11 @@ public record NodePollResult(
         return failure != null && failure.code() == KvException.Code.TIMED_OUT;
     }
 
+    /** Returns whether the node has rejected the client's token or certificate. */
+    boolean isRejected() {
+        return failure != null && failure.code() == KvException.Code.FORBIDDEN;
+    }
+
     public NodeSight.@Nullable Replica replica(int groupId) {
         return diagnostics == null ? null : diagnostics.replica(groupId);
     }

@@ -4,9 +4,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
-import kvctl.cli.core.diagnosis.NodeReport;
 import kvctl.cli.core.monitor.ShardLoadMeter.ShardLoad;
 import kvctl.client.KvClient;
+import kvctl.node.health.NodeReport;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationStatus;
@@ -53,7 +53,7 @@ final class NodePoller {
     private volatile long lastEventNumber;
     private volatile boolean faultsChanged = true;
     private volatile @Nullable NodeStatus status;
-    private volatile List<String> disconnectedPeers = List.of();
+    private volatile List<Vitals.Link> links = List.of();
 
     /** The time on the node's clock at which it last came back or its faults changed, or null if neither was seen. */
     private volatile @Nullable Long reconnectingSinceMs;
@@ -127,12 +127,7 @@ final class NodePoller {
             Duration timeout = Duration.ofMillis(REQUEST_TIMEOUT_MS);
             client.admin().statusAsync(nodeId, timeout).thenAccept(received -> status = received);
             if (!result.isOlderRelease()) {
-                client.admin()
-                        .hostMetricsAsync(nodeId, timeout)
-                        .thenAccept(host -> disconnectedPeers = host.links().stream()
-                                .filter(link -> !link.isUp())
-                                .map(Vitals.Link::peer)
-                                .toList());
+                client.admin().hostMetricsAsync(nodeId, timeout).thenAccept(host -> links = host.links());
             }
         }
     }
@@ -187,11 +182,10 @@ final class NodePoller {
         boolean hasJustStarted = latest == null
                 || latest.uptimeMs() > 0 && latest.uptimeMs() < SETTLE_TIME_MS
                 || sinceMs != null && Math.abs(diagnostics.nowMs() - sinceMs) < SETTLE_TIME_MS;
-        ClusterSnapshot.Health health = new ClusterSnapshot.Health(
-                latest != null && latest.store().isFull(),
-                disconnectedPeers,
-                hasJustStarted,
-                latest != null && latest.hasSlowDisk());
-        return new ClusterSnapshot.ObservedNode(state, diagnostics, faults, shards, entries, migrations, health);
+        NodeSight sight = diagnostics;
+        NodePollResult result = lastResult;
+        NodeReport report = NodeReport.of(sight, latest, hasJustStarted).with(links, migrations);
+        return new ClusterSnapshot.ObservedNode(
+                state, sight, faults, shards, entries, report, result != null && result.isRejected());
     }
 }

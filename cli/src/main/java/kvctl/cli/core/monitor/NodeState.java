@@ -2,9 +2,9 @@ package kvctl.cli.core.monitor;
 
 import java.util.Arrays;
 import java.util.Locale;
-import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.client.KvException;
 import kvctl.cluster.local.NodeRun;
+import kvctl.node.health.NodeCondition;
 import org.jspecify.annotations.Nullable;
 
 /** The state of a node as the CLI and the web UI report it. Scripts depend on the {@linkplain #text names}. */

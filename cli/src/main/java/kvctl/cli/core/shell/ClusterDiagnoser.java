@@ -5,31 +5,49 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import kvctl.cli.core.diagnosis.Diagnosis;
-import kvctl.cli.core.diagnosis.NodeReport;
+import kvctl.cli.core.diagnosis.NodeContact;
 import kvctl.client.KvClient;
-import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.health.NodeReport;
+import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.Vitals;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gathers what a {@link Diagnosis} needs in addition to the nodes' status: their links, and their local processes.
+ * Gathers what a {@link Diagnosis} needs in addition to the nodes' status: their links, their migrations and their processes.
  *
- * @param dir the directory of a local cluster, or null
- * @param isInjected whether the cluster belongs to the caller, such as a simulation, and has no directory. Its nodes
- *     are then taken to have been killed or paused if they do not respond.
+ * @param processes the processes of the nodes, or null if the commands on this machine do not control them
  */
-public record ClusterDiagnoser(@Nullable ClusterDir dir, boolean isInjected) {
-    private static final Duration LINK_TIMEOUT = Duration.ofMillis(500);
+public record ClusterDiagnoser(@Nullable Processes processes) {
+    private static final Duration DETAILS_TIMEOUT = Duration.ofMillis(500);
+
+    /** The node processes of a local or simulated cluster. */
+    public interface Processes {
+        /** Returns the state of a node's process, or null if it is not known. */
+        NodeRun.@Nullable State stateOf(String node);
+    }
+
+    /** Returns the diagnoser of a local cluster, or of a remote one if the directory is null. */
+    public static ClusterDiagnoser of(@Nullable ClusterDir dir) {
+        return new ClusterDiagnoser(
+                dir == null
+                        ? null
+                        : node -> {
+                            try {
+                                return dir.run(node).map(NodeRun::now).orElse(null);
+                            } catch (UncheckedIOException e) {
+                                return null; // The cluster's directory is being deleted.
+                            }
+                        });
+    }
 
     /** Returns whether commands such as {@code start} apply to the cluster's nodes. */
     boolean controlsProcesses() {
-        return dir != null || isInjected;
+        return processes != null;
     }
 
     /**
@@ -38,49 +56,53 @@ public record ClusterDiagnoser(@Nullable ClusterDir dir, boolean isInjected) {
      */
     public CompletableFuture<Diagnosis> diagnose(KvClient client, ClusterView view) {
         if (view.map().isOfPrograms()) {
-            return CompletableFuture.completedFuture(diagnose(view, Map.of()));
+            return CompletableFuture.completedFuture(diagnose(view));
         }
-        boolean isHealthy = view.isHealthy();
+        boolean isSettled = view.isHealthy();
         return view.<Vitals>queryEachNode(
-                        id -> isHealthy && !view.node(id).status().replicas().isEmpty()
+                        id -> isSettled && !view.node(id).status().replicas().isEmpty()
                                 ? CompletableFuture.completedFuture(null)
-                                : client.admin().hostMetricsAsync(id, LINK_TIMEOUT))
-                .thenApply(vitals -> diagnose(view, vitals));
+                                : client.admin().hostMetricsAsync(id, DETAILS_TIMEOUT))
+                .thenCombine(fetchMigrations(client, view), (vitals, migrations) -> diagnose(view, vitals, migrations));
     }
 
-    /**
-     * Diagnoses a cluster without sending requests.
-     *
-     * @param vitals the host reports by node id, for the nodes that have sent one
-     */
-    public Diagnosis diagnose(ClusterView view, Map<Integer, Vitals> vitals) {
-        Map<Integer, NodeReport> reports = new LinkedHashMap<>();
+    /** Asks the nodes for the phases of the shards that are moving, if there are any. */
+    public static CompletableFuture<Map<Integer, List<MigrationStatus>>> fetchMigrations(
+            KvClient client, ClusterView view) {
+        return view.map().moves() == 0
+                ? CompletableFuture.completedFuture(Map.of())
+                : view.queryEachNode(id -> client.admin().migrationsAsync(id, DETAILS_TIMEOUT));
+    }
+
+    /** Diagnoses a cluster from the nodes' status alone. */
+    public Diagnosis diagnose(ClusterView view) {
+        return diagnose(view, Map.of(), Map.of());
+    }
+
+    /** Diagnoses a cluster from the responses that some or all of its nodes have sent, by node id. */
+    public Diagnosis diagnose(
+            ClusterView view, Map<Integer, Vitals> vitals, Map<Integer, List<MigrationStatus>> migrations) {
+        Map<Integer, NodeContact> contacts = new LinkedHashMap<>();
         for (ClusterView.Node node : view.nodes()) {
-            Vitals host = vitals.get(node.info().nodeId());
-            List<String> peers = host == null
-                    ? List.of()
-                    : host.links().stream()
-                            .filter(link -> !link.isUp())
-                            .map(Vitals.Link::peer)
-                            .toList();
-            Set<Integer> disconnected = NodeReport.idsOf(view.map(), peers);
-            reports.put(node.info().nodeId(), NodeReport.of(node, processState(node), disconnected));
+            int id = node.info().nodeId();
+            if (node.isUp()) {
+                List<Vitals.Link> links =
+                        vitals.containsKey(id) ? vitals.get(id).links() : List.of();
+                NodeReport report = NodeReport.of(node.status()).with(links, migrations.getOrDefault(id, List.of()));
+                contacts.put(id, new NodeContact(report, processState(node), false));
+            } else {
+                contacts.put(id, NodeContact.ofFailure(node.problem(), processState(node)));
+            }
         }
-        return Diagnosis.of(view.map(), reports, view.activeFaults());
+        return Diagnosis.of(view.map(), contacts, view.activeFaults());
     }
 
     private NodeRun.@Nullable State processState(ClusterView.Node node) {
-        if (!controlsProcesses()) {
+        if (processes == null) {
             return null;
-        } else if (node.isUp()) {
-            return NodeRun.State.RUNNING;
-        } else if (dir == null) {
-            return node.problem().code() == KvException.Code.UNREACHABLE ? NodeRun.State.KILLED : NodeRun.State.PAUSED;
         }
-        try {
-            return dir.run(node.info().name()).map(NodeRun::now).orElse(null);
-        } catch (UncheckedIOException e) {
-            return null; // The cluster's directory is being deleted.
-        }
+        return node.isUp()
+                ? NodeRun.State.RUNNING
+                : processes.stateOf(node.info().name());
     }
 }

@@ -2,7 +2,6 @@ package kvctl.cli.core.shell;
 
 import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.Diagnosis;
-import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.shell.FailureExplanation.FailedRequest;
 import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.client.KvException;
@@ -11,6 +10,7 @@ import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
+import kvctl.node.health.NodeCondition;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
@@ -79,7 +79,7 @@ final class FailureExplainer {
             // A node of a local cluster that does not respond has usually been stopped on purpose.
             QuorumLoss lost = shell.diagnoser(target).controlsProcesses()
                     ? view.detectQuorumLoss()
-                    : view.detectPossibleQuorumLoss();
+                    : view.detectPossibleQuorumLoss(diagnosis::mayBeLost);
             String furtherHint = lost.hasNoAffectedGroups()
                     ? locateFullDisk(diagnosis)
                     : lost.referToDoctor(shell.settings().commandPrefix());

@@ -5,10 +5,11 @@ import java.util.List;
 import java.util.Objects;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
-import kvctl.cli.core.diagnosis.NodeCondition;
+import kvctl.cli.core.diagnosis.ShardDiagnosis;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.client.KvException;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +43,7 @@ final class FailureExplanation {
     private final Diagnosis diagnosis;
     private final DiagnosisText text;
 
-    /** The groups that the request needs. A key that is migrating needs two. */
+    /** The groups that the request needs. A key that is frozen for a move needs two. */
     private final List<GroupDiagnosis> needed = new ArrayList<>();
 
     private final List<GroupDiagnosis> broken;
@@ -67,6 +68,10 @@ final class FailureExplanation {
         return Shards.forKey(request.key(), diagnosis.map().shardGroups().length);
     }
 
+    private ShardDiagnosis shard() {
+        return diagnosis.shards().get(shardId());
+    }
+
     private boolean isNeeded(ShardMap.Group group) {
         ShardMap map = diagnosis.map();
         if (map.isOfPrograms() || request.kind() == Kind.ANY) {
@@ -75,7 +80,10 @@ final class FailureExplanation {
         int id = group.groupId();
         return request.kind() == Kind.CONTROLLER || id == ShardMap.CONTROLLER
                 ? request.kind() == Kind.CONTROLLER && id == ShardMap.CONTROLLER
-                : id == map.shardGroups()[shardId()] || id == map.movingTo()[shardId()];
+                : shard().isFrozen()
+                        ? id == map.shardGroups()[shardId()] || id == map.movingTo()[shardId()]
+                        : shard().server() != null
+                                && id == shard().server().group().groupId();
     }
 
     /**
@@ -104,8 +112,9 @@ final class FailureExplanation {
             return List.of(request.kind() == Kind.ANY ? text.describeUnavailable(broken) + " " + remedy : remedy);
         }
         boolean isMigrationPaused = request.key() != null
-                && diagnosis.map().taker(shardId()) != null
-                && diagnosis.map().steering().needsResume();
+                && shard().isFrozen()
+                && diagnosis.areMovesPaused()
+                && text.causeFinder().findObstacle(shard()) == null;
         if (broken.isEmpty() && isMigrationPaused) {
             return List.of(text.quoteCommand("migrate resume") + " lets the move finish.");
         }
@@ -147,11 +156,18 @@ final class FailureExplanation {
         if (!electing.isEmpty()) {
             return describeGroups(electing, "has", "have") + " not elected a leader yet.";
         }
-        if (request.key() == null || needed.isEmpty() || error.code() == KvException.Code.BUSY) {
+        if (request.key() == null || error.code() == KvException.Code.BUSY) {
             return null;
         }
-        if (needed.size() > 1 && error.outcome() == KvException.Outcome.NOT_APPLIED) {
+        if (shard().isFrozen()) {
             return describeKey() + ", and is unavailable until it has arrived.";
+        }
+        if (needed.isEmpty()) {
+            return null;
+        }
+        if (needed.get(0).state() == GroupDiagnosis.State.UNKNOWN) {
+            return describeGroups(needed, "did", "did") + " not confirm the request in time"
+                    + text.describeUncertainty(needed) + ".";
         }
         boolean hasMissingMembers = needed.get(0).members().stream()
                 .map(diagnosis::node)

@@ -1,16 +1,20 @@
 package kvctl.cli.core.shell;
 
+import java.util.List;
+import kvctl.cli.core.diagnosis.Cause;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.diagnosis.NodeCondition;
-import kvctl.cli.core.diagnosis.NodeReport;
 import kvctl.cli.core.output.MessageWrapper;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.node.health.FaultEffect;
+import kvctl.node.health.NodeCondition;
+import kvctl.node.health.NodeReport;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Prints the reports of the commands that break and repair a cluster: what happened, its effect on reads and writes, and
@@ -23,13 +27,18 @@ public record FaultReporter(Shell shell) {
     /** Prints a sentence in place of a table, or as a note if standard output is for a program. */
     public void print(String sentence) {
         if (shell.isTableOutput()) {
-            // A command that does not fit behind its sentence gets its own line.
-            boolean fits = MessageWrapper.wrap(shell.console(), sentence, 0).equals(sentence);
-            String lines = fits ? sentence : sentence.replaceFirst(" (undo|hint): ", "\n$1: ");
-            shell.console().println(shell.formatHint(MessageWrapper.wrap(shell.console(), lines, 0)));
+            shell.console().println(shell.formatHint(MessageWrapper.wrap(shell.console(), sentence, 0)));
         } else {
             shell.printInfo(sentence);
         }
+    }
+
+    /** Prints a cause. In a table, a remedy that does not fit behind it gets its own line. */
+    public void print(Cause cause) {
+        String line = cause.format(" ");
+        boolean fits = !shell.isTableOutput()
+                || MessageWrapper.wrap(shell.console(), line, 0).equals(line);
+        print(fits ? line : cause.format("\n"));
     }
 
     /** Prints what the faults do to reads and writes, now that one has been added. */
@@ -61,8 +70,8 @@ public record FaultReporter(Shell shell) {
         shell.printInfo("undo: " + (shell.isRepl() ? "kvctl" : shell.settings().commandPrefix()) + " " + command);
     }
 
-    /** Prints what is still broken after a repair, or that nothing is. */
-    public void printRemainingProblems() {
+    /** Prints what is still broken after a repair, or that nothing is. Returns null if no node responds. */
+    public @Nullable Diagnosis printRemainingProblems() {
         Diagnosis diagnosis;
         try {
             // Until the nodes have reconnected, a link that has just been healed looks like a failure of the network.
@@ -73,13 +82,14 @@ public record FaultReporter(Shell shell) {
                     FaultReporter::hasReconnected);
         } catch (KvException | UserException e) {
             print("No node responds.");
-            return;
+            return null;
         }
         DiagnosisText text = shell.describe(diagnosis);
         if (diagnosis.isHealthy() || usesQuorums()) {
             print(diagnosis.isHealthy() ? "The cluster is healthy." : text.availability());
         }
-        text.causes().forEach(this::print);
+        text.causeFinder().allExcept(List.of()).forEach(this::print);
+        return diagnosis;
     }
 
     /** A program that listens on its own port may not use quorums. A Redis master, for example, is not elected. */
@@ -89,9 +99,20 @@ public record FaultReporter(Shell shell) {
     }
 
     private static boolean hasReconnected(Diagnosis diagnosis) {
-        return diagnosis.nodes().stream()
-                .noneMatch(node -> node.condition() == NodeCondition.STARTING
-                        || node.unreachablePeers().stream()
-                                .anyMatch(peer -> diagnosis.network().isBroken(node.nodeId(), peer)));
+        // A leader also needs a moment to hear from the members that have just returned.
+        boolean isConfirmed = diagnosis.groups().stream()
+                .allMatch(group -> group.leaderId() == 0
+                        || group.members().stream()
+                                .map(diagnosis::node)
+                                .noneMatch(node -> node != null
+                                        && node.condition() == NodeCondition.UP
+                                        && diagnosis.network().effectBetween(node.nodeId(), group.leaderId())
+                                                == FaultEffect.NONE
+                                        && !group.connected().contains(node.nodeId())));
+        return isConfirmed
+                && diagnosis.nodes().stream()
+                        .noneMatch(node -> node.condition() == NodeCondition.STARTING
+                                || node.unreachablePeers().stream()
+                                        .anyMatch(peer -> diagnosis.network().isBroken(node.nodeId(), peer)));
     }
 }

@@ -360,7 +360,9 @@ public final class Shell implements AutoCloseable {
 
     /** Returns the source of diagnoses for a cluster. */
     public ClusterDiagnoser diagnoser(Target target) {
-        return new ClusterDiagnoser(target.dir(), injectedCluster != null);
+        return injectedCluster instanceof ClusterDiagnoser.Processes processes
+                ? new ClusterDiagnoser(processes)
+                : ClusterDiagnoser.of(target.dir());
     }
 
     /** Returns the text of a diagnosis, with commands as the user would type them here. */

@@ -16,7 +16,7 @@ public final class PastedPromptDetector {
     private static final int MAX_PROMPT_TOKENS = 3;
 
     /** The maximum number of tokens in a REPL prompt that lists several problems. */
-    private static final int MAX_REPL_PROMPT_TOKENS = 24;
+    private static final int MAX_REPL_PROMPT_TOKENS = 40;
 
     /** The words with which the parenthesized status in a REPL prompt can end. */
     private static final Set<String> LAST_STATUS_WORDS = Set.of(
@@ -32,6 +32,8 @@ public final class PastedPromptDetector {
             "leader",
             "majority",
             "unassigned",
+            "unknown",
+            "frozen",
             "fault",
             "faults",
             "stale");
@@ -84,10 +86,12 @@ public final class PastedPromptDetector {
                 && isFractionToken(tokens[1], 0)
                 && tokens[2].startsWith("s")
                 && isFractionToken(tokens[2], 1);
+        boolean hasSides = false;
         for (int i = 1; i < tokens.length - 1 && i < MAX_REPL_PROMPT_TOKENS; i++) {
             String token = tokens[i];
-            boolean endsStatus =
-                    token.endsWith(")>") && LAST_STATUS_WORDS.contains(token.substring(0, token.length() - 2));
+            hasSides |= token.equals("|");
+            boolean endsStatus = token.endsWith(")>")
+                    && (hasSides || LAST_STATUS_WORDS.contains(token.substring(0, token.length() - 2)));
             if (hasStatus && endsStatus || hasCounts && i > 1 && i < 6 && token.endsWith(">")) {
                 return i + 1;
             }

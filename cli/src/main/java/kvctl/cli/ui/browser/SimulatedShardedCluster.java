@@ -14,6 +14,7 @@ import kvctl.cli.core.monitor.SnapshotJsonEncoder;
 import kvctl.client.AdminClient;
 import kvctl.client.KvClient;
 import kvctl.node.core.NodeCore;
+import kvctl.node.health.NodeReport;
 import kvctl.node.sim.SimKvCluster;
 import kvctl.node.sim.SimServer;
 import kvctl.node.topology.Topology;
@@ -92,8 +93,8 @@ final class SimulatedShardedCluster extends SimulatedCluster {
                     faults(),
                     shards,
                     entries,
-                    migrations,
-                    ClusterSnapshot.Health.UNKNOWN);
+                    NodeReport.of(diagnostics, null, true).with(List.of(), migrations),
+                    false);
         }
     }
 

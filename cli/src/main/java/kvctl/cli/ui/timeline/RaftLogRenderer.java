@@ -15,9 +15,9 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.protocol.NodeSight.Replica;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
+import kvctl.protocol.Voice;
 import org.jspecify.annotations.Nullable;
 
 /** Renders the Raft logs of one group for a terminal, with a row for each node and a cell for each entry. */
@@ -131,7 +131,7 @@ final class RaftLogRenderer {
     }
 
     private boolean isRaftStateUnreported(Map<ShardMap.Node, NodePollResult> pollResults) {
-        return QuorumHealth.allRolesUnknown(pollResults.values().stream()
+        return Voice.areAllRolesUnknown(pollResults.values().stream()
                 .map(pollResult -> pollResult.replica(group.groupId()))
                 .filter(Objects::nonNull)
                 .toList());

@@ -6,12 +6,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.IntStream;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.diagnosis.GroupDiagnosis;
-import kvctl.cli.core.diagnosis.GroupDiagnosis.State;
-import kvctl.cli.core.diagnosis.NodeCondition;
+import kvctl.cli.core.diagnosis.ShardDiagnosis;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.EventFormatter;
@@ -22,6 +19,9 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.ui.top.HotkeyCommandRunner.CommandStatus;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.GroupDiagnosis.State;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight.Event;
@@ -198,11 +198,12 @@ public final class TopRenderer {
         long available = countAvailableShards();
         int shards = snapshot.map().shardGroups().length;
         boolean hasOutage = !responds || available < shards;
-        boolean isPaused =
-                snapshot.map().steering().needsResume() && snapshot.map().moves() > 0;
+        boolean isAnyUnknown = diagnosis.groups().stream().anyMatch(group -> group.state() == State.UNKNOWN);
+        boolean isPaused = diagnosis.areMovesPaused();
         String summary = nodes
                 + (responds && hasOutage
-                        ? "; " + available + " of " + Words.formatCount(shards, "shard") + " available"
+                        ? "; " + available + " of " + Words.formatCount(shards, "shard")
+                                + (isAnyUnknown ? " known to be" : "") + " available"
                         : "")
                 + (responds && isPaused ? "; migrations are paused" : "");
         String name = TextWidth.truncate(
@@ -216,18 +217,11 @@ public final class TopRenderer {
 
     // --- shards ---
 
-    /** Counts the shards that are not frozen and whose group is available, or does not report roles. */
+    /** Counts the shards that are available, or whose group does not report roles. */
     private long countAvailableShards() {
-        List<Integer> workingGroups = diagnosis.groups().stream()
-                .filter(group ->
-                        !group.isController() && (group.state() == State.AVAILABLE || group.state() == State.UNKNOWN))
-                .map(group -> group.group().groupId())
-                .toList();
-        int[] owners = snapshot.map().shardGroups();
-        return IntStream.range(0, owners.length)
-                .map(shard ->
-                        migrations.containsKey(shard) ? migrations.get(shard).servingGroupId() : owners[shard])
-                .filter(workingGroups::contains)
+        return diagnosis.shards().stream()
+                .filter(shard -> shard.verdict() == ShardDiagnosis.Verdict.AVAILABLE
+                        || shard.server() != null && !shard.server().reportsRoles())
                 .count();
     }
 
@@ -252,10 +246,9 @@ public final class TopRenderer {
                 .orElse(0);
         String head = TextWidth.padOrTruncate(group.name(), groupWidth) + " ".repeat(COLUMN_GAP);
         GroupDiagnosis health = diagnosis.group(group.groupId());
-        if (health.state() == State.UNKNOWN || snapshot.map().isOfPrograms() && snapshot.countResponsiveNodes() == 0) {
-            String summary = health.state() == State.UNKNOWN
-                    ? new DiagnosisText(diagnosis, "").availability()
-                    : "no program responds";
+        if (!health.reportsRoles() || snapshot.map().isOfPrograms() && snapshot.countResponsiveNodes() == 0) {
+            String summary =
+                    !health.reportsRoles() ? new DiagnosisText(diagnosis, "").availability() : "no program responds";
             return console.colorize(Color.BOLD, head)
                     + TextWidth.truncate(summary, columns - TextWidth.displayWidth(head));
         }
@@ -281,10 +274,14 @@ public final class TopRenderer {
     }
 
     private static String describeAvailability(GroupDiagnosis group, @Nullable String frozenShards) {
-        if (group.state() != State.AVAILABLE) {
+        if (group.state() == State.UNKNOWN) {
+            return group.state().word() + ": writes may fail";
+        } else if (group.state() != State.AVAILABLE) {
             return group.state().word() + (group.needsRepair() ? ": writes fail" : ": writes wait");
         } else if (frozenShards != null) {
             return frozenShards;
+        } else if (group.certainty() != GroupDiagnosis.Certainty.FULL) {
+            return group.state().word();
         }
         return group.margin() == 0
                 ? "can't lose another node"
@@ -370,6 +367,9 @@ public final class TopRenderer {
      */
     private long replicationLag(int nodeId, int leader, int groupId) {
         Replica leaderReplica = snapshot.node(leader).replica(groupId);
+        if (leaderReplica == null) {
+            return 0; // The leader is known only from its followers.
+        }
         return leaderReplica.peers().stream()
                 .filter(peer -> peer.nodeId() == nodeId
                         && peer.matchIndex() > 0

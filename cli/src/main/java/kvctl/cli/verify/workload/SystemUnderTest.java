@@ -129,10 +129,9 @@ public final class SystemUnderTest implements AutoCloseable {
      */
     public boolean runsExternalProgramWithoutRoleReports() {
         return map.isOfPrograms()
-                && shell.connection()
+                && !shell.connection()
                         .fetchClusterView(map)
-                        .quorumHealth(map.groups().get(0))
-                        .rolesUnknown();
+                        .reportsRoles(map.groups().get(0).groupId());
     }
 
     /** Throws a usage error if the cluster's external program bypasses the proxies that apply link faults. */

@@ -20,7 +20,7 @@ final class FaultReportTest {
             partition n1 n2;        n3 is cut off from n1 and n2.;                     n1 and n2 are a majority.
             partition n1 | n2 n3;   n1 is cut off from n2 and n3.;                     n2 and n3 are a majority.
             partition n1 n2,n3;     n1 is cut off from n2 and n3.;                     n2 and n3 are a majority.
-            isolate n1 n2;          The cluster is split into 3 sides: n1 | n2 | n3.;  g1 has no majority.
+            isolate n1 n2;          The network is split into n1 | n2 | n3.;           g1 has no majority.
             cut n1;                 n1 is cut off from n2 and n3.;                     n2 and n3 are a majority.
             cut n1 n2;              Messages between n1 and n2 are blocked.;           Reads and writes continue
             partition n1 --one-way; Messages from n1 to n2 and n3 are blocked.;        n2 and n3 are a majority.

@@ -1,10 +1,10 @@
 package kvctl.cli.command.repl;
 
 import static kvctl.cli.command.repl.NodeStateNotices.STARTUP_GRACE_MS;
-import static kvctl.cli.core.diagnosis.NodeCondition.CUT_OFF;
-import static kvctl.cli.core.diagnosis.NodeCondition.DOWN;
-import static kvctl.cli.core.diagnosis.NodeCondition.NOT_RESPONDING;
-import static kvctl.cli.core.diagnosis.NodeCondition.UP;
+import static kvctl.node.health.NodeCondition.CUT_OFF;
+import static kvctl.node.health.NodeCondition.DOWN;
+import static kvctl.node.health.NodeCondition.NOT_RESPONDING;
+import static kvctl.node.health.NodeCondition.UP;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;

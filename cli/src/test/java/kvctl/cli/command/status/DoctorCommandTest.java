@@ -104,7 +104,7 @@ final class DoctorCommandTest {
                         new MemoryUsage("connections", connectionBytes, connectionBytes, 36 << 20)));
         memory.put("n2", List.of(new MemoryUsage("memtables", 2 << 20, 2 << 20, 14 << 20)));
         ClusterView view = new ClusterView(map, nodes, faults);
-        Diagnosis diagnosis = new ClusterDiagnoser(null, false).diagnose(view, Map.of(1, faulty));
+        Diagnosis diagnosis = ClusterDiagnoser.of(null).diagnose(view, Map.of(1, faulty), Map.of());
         return DoctorChecks.runAll(local, view, diagnosis, Map.of(1, build, 2, BUILD, 3, BUILD), samples, memory);
     }
 

@@ -88,8 +88,7 @@ final class FailureDomainStatusTest {
     }
 
     private List<String> liveSummary(String topology) {
-        return new DiagnosisText(new ClusterDiagnoser(null, false).diagnose(viewOf(topology), Map.of()), "")
-                .problemSummary();
+        return new DiagnosisText(ClusterDiagnoser.of(null).diagnose(viewOf(topology)), "").problemSummary();
     }
 
     @Test
@@ -148,7 +147,7 @@ final class FailureDomainStatusTest {
         ClusterView view = viewOf(topology);
         DoctorChecks.LocalDiagnostics local = new DoctorChecks.LocalDiagnostics(
                 "test", "kvctl", "0.1.0", 0, false, Map.of(), List.of(), List.of(), null);
-        Diagnosis diagnosis = new ClusterDiagnoser(null, false).diagnose(view, Map.of());
+        Diagnosis diagnosis = ClusterDiagnoser.of(null).diagnose(view);
         return DoctorChecks.runAll(local, view, diagnosis, Map.of(), Map.of(), Map.of()).stream()
                 .filter(finding -> finding.check().equals(check))
                 .toList();

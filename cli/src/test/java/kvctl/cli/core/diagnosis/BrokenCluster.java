@@ -1,7 +1,10 @@
 package kvctl.cli.core.diagnosis;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -9,20 +12,54 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import kvctl.cli.SimulatedShell;
+import kvctl.cluster.local.NodeRun;
+import kvctl.protocol.Fault;
+import kvctl.protocol.MigrationPhase;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A simulated cluster that a seed has resharded and broken with a few commands, and that has then had time to settle. It
- * records what was done to it, which is the truth that a diagnosis is compared with.
+ * records what was done to it. The kinds of faults and the phases of a migration come from the product's own types.
  */
 final class BrokenCluster implements AutoCloseable {
     static final long SETTLE_MS = 8_000;
+    static final int MIN_NODES = 3;
+    static final int MAX_NODES = 9;
 
+    /** The situations that no type of the product lists. */
+    enum Situation {
+        KILLED_NODE,
+        PAUSED_NODE,
+        PARTITION,
+        ISOLATION,
+        NETWORK_FAILURE,
+        SLOW_MOTION,
+        REPLICA_MOVE,
+        DISJOINT_GROUPS,
+        OVERLAPPING_GROUPS,
+        MOVE_AFTER_FAULT
+    }
+
+    /** The session that controls the processes, and that has broken the cluster. */
     final SimulatedShell kvctl;
-    final Set<String> down = new TreeSet<>();
-    final Set<String> paused = new TreeSet<>();
+
+    /** The session whose statements are checked. It is {@link #kvctl}, or a session on another machine. */
+    final SimulatedShell observer;
+
+    /** The nodes that only the observer cannot ask. */
+    final Set<String> hidden = new TreeSet<>();
+
+    /** The kinds of faults, phases, situations, ways of hiding nodes and the number of nodes that the seed has used. */
+    final Set<Object> ingredients = new HashSet<>();
 
     /** The commands that have run, with their output. */
     final StringBuilder transcript = new StringBuilder();
+
+    /** What kvctl predicted right after the last fault, or null if something else has happened since. */
+    @Nullable
+    String prediction;
 
     private final SplittableRandom random;
     private final List<String> nodes;
@@ -34,28 +71,89 @@ final class BrokenCluster implements AutoCloseable {
 
     BrokenCluster(long seed, Path home) {
         random = new SplittableRandom(seed);
-        nodes = IntStream.rangeClosed(1, 3 + random.nextInt(3))
-                .mapToObj(id -> "n" + id)
-                .toList();
-        kvctl = SimulatedShell.onTerminal(seed, nodes.size(), home);
+        int count = MIN_NODES + random.nextInt(random.nextInt(3) == 0 ? MAX_NODES - MIN_NODES + 1 : 3);
+        ingredients.add(count);
+        nodes = IntStream.rangeClosed(1, count).mapToObj(id -> "n" + id).toList();
+        kvctl = SimulatedShell.onTerminal(seed, count, home);
         transcript.append("seed ").append(seed).append(", ").append(nodes).append('\n');
-        boolean hasTwoGroups = random.nextInt(3) > 0;
-        if (hasTwoGroups) {
-            run("join g2 " + String.join(" ", pick(nodes.size() == 5 && random.nextBoolean() ? 5 : 3)) + " --wait");
+        boolean hasMoreGroups = joinGroups();
+        int move = random.nextInt(8);
+        if (hasMoreGroups && move < 3) {
+            MigrationPhase phase = pickOne(List.of(MigrationPhase.values()));
+            ingredients.add(phase);
+            run("migrate pause --at " + phase.word());
+            moveShard();
+            kvctl.cluster().runFor(random.nextInt(1_500));
         }
-        if (hasTwoGroups && random.nextInt(3) == 0) {
-            run("migrate pause --at " + (random.nextBoolean() ? "copy" : "freeze"));
-            run("move 0 " + (kvctl.diagnose().map().owner(0).name().equals("g1") ? "g2" : "g1") + " --no-wait");
-        }
-        for (int count = 1 + random.nextInt(3); count > 0; count--) {
+        for (int faults = random.nextInt(12) == 0 ? 0 : 1 + random.nextInt(3); faults > 0; faults--) {
+            if (move == 3 && faults == 1 && count > 3) {
+                ingredients.add(Situation.REPLICA_MOVE);
+                run("replica move g1 n" + (1 + random.nextInt(3)) + " n" + count + " --no-wait");
+            }
             injectFault();
             kvctl.cluster().runFor(random.nextInt(1_500));
         }
+        if (hasMoreGroups && move == 4) {
+            ingredients.add(Situation.MOVE_AFTER_FAULT);
+            prediction = null;
+            moveShard();
+        }
         kvctl.cluster().runFor(SETTLE_MS);
+        observer = random.nextInt(4) == 0 ? openRemoteSession() : kvctl;
+    }
+
+    private boolean joinGroups() {
+        int groups = 1 + random.nextInt(3);
+        for (int group = 2; group <= groups; group++) {
+            boolean isDisjoint = nodes.size() >= 3 * group && random.nextBoolean();
+            ingredients.add(isDisjoint ? Situation.DISJOINT_GROUPS : Situation.OVERLAPPING_GROUPS);
+            int size = Math.min(nodes.size(), pickOne(List.of(1, 3, 3, 3, 3, 4, 5, 5)));
+            List<String> members = isDisjoint ? nodes.subList(3 * group - 3, 3 * group) : pick(size);
+            run("join g" + group + " " + String.join(" ", members) + " --wait").assertSuccess();
+        }
+        return groups > 1;
+    }
+
+    private void moveShard() {
+        ShardMap.Group owner = kvctl.diagnose().map().owner(0);
+        run("move 0 " + (owner.name().equals("g1") ? "g2" : "g1") + " --no-wait --yes");
+    }
+
+    private SimulatedShell openRemoteSession() {
+        HiddenNodes way = pickOne(List.of(HiddenNodes.values()));
+        List<String> running =
+                pick(nodes.size()).stream().filter(this::isRunning).toList();
+        // If the network has also failed, a node that nobody reaches looks exactly like a dead one.
+        if (!hasBrokenLinks || way == HiddenNodes.REJECTED_TOKEN) {
+            hidden.addAll(running.subList(0, random.nextInt(Math.max(1, running.size()))));
+        }
+        if (!hidden.isEmpty()) {
+            ingredients.add(way);
+        }
+        transcript
+                .append("(a remote client, with ")
+                .append(way)
+                .append(" at ")
+                .append(hidden)
+                .append(")\n");
+        Set<String> addresses = kvctl.cluster().map().nodes().stream()
+                .filter(node -> hidden.contains(node.name()))
+                .map(node -> node.host() + ":" + node.port())
+                .collect(Collectors.toSet());
+        return kvctl.openRemoteSession(transport -> way.hide(addresses, transport));
     }
 
     SimulatedShell.CommandResult run(String line) {
-        SimulatedShell.CommandResult result = kvctl.run(line);
+        return run(kvctl, line);
+    }
+
+    /** Runs a command in the observer's session. */
+    SimulatedShell.CommandResult observe(String line) {
+        return run(observer, line);
+    }
+
+    private SimulatedShell.CommandResult run(SimulatedShell session, String line) {
+        SimulatedShell.CommandResult result = session.run(line);
         transcript.append("> ").append(line).append('\n').append(result.out()).append(result.err());
         return result;
     }
@@ -64,9 +162,35 @@ final class BrokenCluster implements AutoCloseable {
         return random;
     }
 
+    List<String> nodes() {
+        return nodes;
+    }
+
+    NodeRun.State stateOf(String node) {
+        return kvctl.cluster().stateOf(node);
+    }
+
+    boolean isRunning(String node) {
+        return stateOf(node) == NodeRun.State.RUNNING;
+    }
+
     /** Returns whether the network has failed by itself, which no command can repair. */
     boolean hasBrokenLinks() {
         return hasBrokenLinks;
+    }
+
+    /** Returns whether a fault has been injected whose effect depends on timing or on chance. */
+    boolean hasTimingFaults() {
+        return ingredients.contains(Situation.SLOW_MOTION)
+                || FaultCommands.KINDS.stream()
+                        .filter(ingredients::contains)
+                        .anyMatch(kind -> !List.of(Fault.Cut.class, Fault.Clog.class, Fault.FullDisk.class)
+                                .contains(kind));
+    }
+
+    /** Returns whether a node is paused and the observer cannot know that. */
+    boolean hasSilentNodes() {
+        return !observer.equals(kvctl) && ingredients.contains(Situation.PAUSED_NODE);
     }
 
     void repairLinks() {
@@ -77,36 +201,57 @@ final class BrokenCluster implements AutoCloseable {
     private void injectFault() {
         List<String> two = pick(2);
         String node = two.get(0);
-        boolean isRunning = !down.contains(node) && !paused.contains(node);
-        boolean isLast = down.size() + paused.size() == nodes.size() - 1;
-        switch (random.nextInt(12)) {
-            case 0, 1 -> runIf(isRunning && !isLast, "kill " + node, down, node);
-            case 2 -> runIf(isRunning && !isLast && !withOwnFaults.contains(node), "pause " + node, paused, node);
-            case 3 -> runIf(isRunning && !isLast, "disk " + node + " error", down, node);
-            case 4, 5 -> runIf(isRunning, "disk " + node + " full", withOwnFaults, node);
-            case 6 -> runIf(isRunning, "drop '" + node + ">all' 100%", withOwnFaults, node);
-            case 7 -> runIf(isRunning, "cut '" + node + ">" + two.get(1) + "'", new TreeSet<>(), node);
-            case 8 -> runIf(isRunning, "isolate " + node, new TreeSet<>(), node);
-            case 9 -> breakLinks(random.nextBoolean() ? two.subList(0, 1) : two);
-            default -> runIf(paused.isEmpty(), "partition '" + randomSides() + "'", new TreeSet<>(), node);
+        boolean isLast = nodes.stream().filter(this::isRunning).count() == 1;
+        if (!isRunning(node) || isLast) {
+            return;
+        }
+        switch (random.nextInt(24)) {
+            case 0, 1, 2 -> inject(Situation.KILLED_NODE, "kill " + node);
+            case 3 -> inject(withOwnFaults.contains(node) ? null : Situation.PAUSED_NODE, "pause " + node);
+            case 4 -> inject(Situation.ISOLATION, "isolate " + node);
+            case 5, 6, 7 -> inject(Situation.PARTITION, "partition '" + randomSides() + "'");
+            case 8 -> breakLinks(random.nextBoolean() ? two.subList(0, 1) : two);
+            case 9 -> inject(Situation.SLOW_MOTION, "slow 2");
+            case 10, 11 -> injectRule(Fault.FullDisk.class, two);
+            default -> injectRule(pickOne(FaultCommands.KINDS), two);
         }
     }
 
-    private void runIf(boolean isApplicable, String line, Set<String> affected, String node) {
-        if (isApplicable) {
+    private void injectRule(Class<?> kind, List<String> two) {
+        String node = two.get(0);
+        String link =
+                pickOne(List.of(node, node, "all", node + "-" + two.get(1), node + ">" + two.get(1), node + ">all"));
+        String target = random.nextInt(3) == 0 && isRunning(two.get(1)) ? String.join(",", two) : node;
+        withOwnFaults.addAll(link.equals("all") ? nodes : two);
+        ingredients.add(kind);
+        SimulatedShell.CommandResult result = run(pickOne(FaultCommands.of(kind))
+                .replace("LINK", "'" + link + "'")
+                .replace("NODE", target));
+        // Only external programs can be throttled.
+        assertThat(result.code() == ExitCode.USAGE.code()).as(result.err()).isEqualTo(kind == Fault.Throttle.class);
+        predict();
+    }
+
+    private void inject(@Nullable Situation situation, String line) {
+        if (situation != null) {
+            ingredients.add(situation);
             run(line);
-            affected.add(node);
+            predict();
         }
-        if (isApplicable && line.endsWith(" error")) {
-            // A failing disk stops its node at the next sync. A node that this put does not reach would stop later.
-            kvctl.run("put other 1");
-            kvctl.cluster().kill(List.of(node));
-        }
+    }
+
+    /** Records the sentence that a fault command prints, which the emulated process commands leave out. */
+    private void predict() {
+        // A failure of the network stays invisible behind a fault on the same link, and for its first seconds.
+        prediction = hasBrokenLinks ? null : kvctl.describeDiagnosis().effect();
+        transcript.append("(predicted: ").append(prediction).append(")\n");
     }
 
     private void breakLinks(List<String> side) {
         transcript.append("(the network fails around ").append(side).append(")\n");
+        ingredients.add(Situation.NETWORK_FAILURE);
         hasBrokenLinks = true;
+        prediction = null;
         for (String inside : side) {
             for (String outside : nodes) {
                 if (!side.contains(outside)) {
@@ -132,7 +277,11 @@ final class BrokenCluster implements AutoCloseable {
                 .collect(Collectors.joining(" | "));
     }
 
-    private List<String> pick(int count) {
+    <T> T pickOne(List<T> choices) {
+        return choices.get(random.nextInt(choices.size()));
+    }
+
+    List<String> pick(int count) {
         List<String> remaining = new ArrayList<>(nodes);
         return IntStream.range(0, count)
                 .mapToObj(i -> remaining.remove(random.nextInt(remaining.size())))
@@ -141,6 +290,7 @@ final class BrokenCluster implements AutoCloseable {
 
     @Override
     public void close() {
+        observer.close();
         kvctl.close();
     }
 }

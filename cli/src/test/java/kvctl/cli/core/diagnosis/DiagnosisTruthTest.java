@@ -1,35 +1,52 @@
 package kvctl.cli.core.diagnosis;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
-import java.util.stream.Stream;
 import kvctl.Rounds;
 import kvctl.cli.SimulatedShell.CommandResult;
+import kvctl.cluster.local.NodeRun;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.NodeCondition;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.MigrationPhase;
+import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
-import kvctl.protocol.Shards;
 import kvctl.sim.SeedRange;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Compares what kvctl says about generated broken clusters with what is true of them. See
+ * Compares what kvctl says about generated broken clusters with what a put and a get in every shard do. See
  * {@link SeedRange#fromProperties} for how to select other seeds.
  */
 class DiagnosisTruthTest {
+    private static final int DEFAULT_SEEDS = 200;
     private static final String COMMAND = "kvctl -c \\S+ ";
     private static final Pattern REMEDY = Pattern.compile("'" + COMMAND + "([^']+)'(?=[^.]* (restores|lets) the)");
     private static final Pattern UNDO = Pattern.compile("undo: " + COMMAND + "(.+)");
+
+    /** What the seeds of this run have used. */
+    private static final Set<Object> INGREDIENTS = new HashSet<>();
+
+    private static int seedCount;
 
     @TempDir
     private Path home;
@@ -41,45 +58,68 @@ class DiagnosisTruthTest {
     private final List<String> unwritten = new ArrayList<>();
 
     static LongStream seeds() {
-        return SeedRange.fromProperties(System.getProperties(), Rounds.QUICK ? 15 : 200)
+        return SeedRange.fromProperties(System.getProperties(), Rounds.QUICK ? 20 : DEFAULT_SEEDS)
                 .seeds();
+    }
+
+    @AfterAll
+    static void seedsHaveUsedEveryKindOfFailure() {
+        if (seedCount >= DEFAULT_SEEDS) {
+            assertThat(INGREDIENTS)
+                    .containsAll(FaultCommands.KINDS)
+                    .contains((Object[]) MigrationPhase.values())
+                    .contains((Object[]) HiddenNodes.values())
+                    .contains((Object[]) BrokenCluster.Situation.values())
+                    .containsAll(IntStream.rangeClosed(BrokenCluster.MIN_NODES, BrokenCluster.MAX_NODES)
+                            .boxed()
+                            .toList());
+        }
     }
 
     @ParameterizedTest
     @MethodSource("seeds")
-    @ValueSource(
-            longs = {
-                482, // The network fails around a node that is in no group.
-                1516 // Two nodes are connected only through a full one.
-            })
-    void whatKvctlSaysAboutABrokenClusterIsTrue(long seed) {
+    void whatKvctlSaysAboutABrokenClusterIsTrue(long seed) throws IOException {
         try (BrokenCluster broken = new BrokenCluster(seed, home)) {
             cluster = broken;
+            seedCount++;
+            INGREDIENTS.addAll(broken.ingredients);
             try {
                 checkCluster();
             } catch (AssertionError e) {
-                throw new AssertionError(e.getMessage() + "\n" + broken.transcript, e);
+                throw new AssertionError("seed " + seed + ": " + e.getMessage() + "\n" + broken.transcript, e);
             }
         }
     }
 
-    private void checkCluster() {
-        Diagnosis diagnosis = cluster.kvctl.diagnose();
+    private void checkCluster() throws IOException {
+        Diagnosis diagnosis = cluster.observer.diagnose();
         checkNodes(diagnosis);
-        assertThat(String.join(" ", new DiagnosisText(diagnosis, "").causes()).contains("Check the network"))
-                .as("a failure of the network is mentioned")
-                .isEqualTo(countBrokenLinks(diagnosis) > 0);
-        String availability = new DiagnosisText(diagnosis, "").availability();
-        if (availability.contains("moves are paused")) {
-            assertThat(new DiagnosisText(diagnosis, "").causes()).anyMatch(line -> line.endsWith("migrate resume"));
+        if (!cluster.hasTimingFaults()) {
+            TerminalViews.checkAgreement(cluster, diagnosis);
         }
-        TerminalViews.checkAgreement(cluster, diagnosis);
-        Map<Integer, CommandResult> failures = checkAvailabilityPredictsPuts(diagnosis);
-        if (!failures.isEmpty()) {
-            assertThat(availability).doesNotContain("All keys are available");
-            List<Integer> shards = List.copyOf(failures.keySet());
-            int shard = shards.get(cluster.random().nextInt(shards.size()));
-            checkHintRepairs(diagnosis, shard, failures.get(shard));
+        Map<String, String> views = new LinkedHashMap<>();
+        views.put("top or the web UI", LiveViews.check(cluster, diagnosis));
+        for (String command : List.of("doctor", "faults", "shards", "migrations", "status")) {
+            CommandResult result = cluster.observe(command);
+            views.put(command, result.out() + result.err());
+        }
+        if (cluster.prediction != null) {
+            views.put("the prediction", cluster.prediction);
+        }
+        JsonNode json = new ObjectMapper()
+                .readTree(cluster.observer.run("status -o json").assertSuccess().out());
+        Map<Integer, Integer> canLoseMetrics = readCanLoseMetrics();
+        ShardMap map = cluster.kvctl.diagnose().map();
+        ShardProbe probe = ShardProbe.run(cluster.kvctl.cluster());
+        cluster.transcript.append(probe).append('\n');
+        Promises promises = new Promises(cluster, map, probe);
+        views.forEach(promises::checkText);
+        promises.checkStatusJson(json);
+        canLoseMetrics.forEach((groupId, canLose) -> promises.checkCanLose("the metric", groupId, canLose));
+        checkCausesAreMentioned(diagnosis, views);
+        promises.checkTolerance(views.get("status"));
+        if (!probe.failedPuts().isEmpty() && !cluster.hasTimingFaults()) {
+            checkHintRepairs(cluster.pickOne(probe.failedPuts()));
         }
         checkUndoRestoresHealth();
         for (String key : unwritten) {
@@ -91,48 +131,71 @@ class DiagnosisTruthTest {
 
     private void checkNodes(Diagnosis diagnosis) {
         for (NodeDiagnosis node : diagnosis.nodes()) {
-            assertThat(node.condition() == NodeCondition.DOWN)
-                    .as("%s", node)
-                    .isEqualTo(cluster.down.contains(node.name()));
-            assertThat(node.condition() == NodeCondition.PAUSED)
-                    .as("%s", node)
-                    .isEqualTo(cluster.paused.contains(node.name()));
+            if (cluster.isRunning(node.name())) {
+                assertThat(node.condition()).as("%s", node).isNotIn(NodeCondition.PAUSED, NodeCondition.DOWN);
+            } else if (cluster.observer.equals(cluster.kvctl)) {
+                boolean isPaused = cluster.stateOf(node.name()) == NodeRun.State.PAUSED;
+                assertThat(node.condition()).isEqualTo(isPaused ? NodeCondition.PAUSED : NodeCondition.DOWN);
+            }
+            if (node.condition() == NodeCondition.CUT_OFF) {
+                assertThat(diagnosis.groups())
+                        .as("groups that %s leads", node)
+                        .noneMatch(group -> group.leaderId() == node.nodeId());
+            }
         }
     }
 
-    /** Writes to one shard of each group, and to a shard that is moving. Returns the failed puts by shard. */
-    private Map<Integer, CommandResult> checkAvailabilityPredictsPuts(Diagnosis diagnosis) {
-        ShardMap map = diagnosis.map();
-        Map<Integer, CommandResult> failures = new LinkedHashMap<>();
-        List<Integer> tested = new ArrayList<>();
-        for (int shard = 0; shard < map.shardGroups().length; shard++) {
-            GroupDiagnosis group = diagnosis.group(map.shardGroups()[shard]);
-            boolean isMoving = map.taker(shard) != null;
-            if (isMoving || !tested.contains(group.group().groupId())) {
-                assertThat(group.state())
-                        .as("%s once it has settled", group)
-                        .isNotEqualTo(GroupDiagnosis.State.ELECTING);
-                CommandResult put = put(shard);
-                if (put.code() != 0) {
-                    failures.put(shard, put);
-                }
-                if (!isMoving) {
-                    tested.add(group.group().groupId());
-                    assertThat(put.code() == 0)
-                            .as("a put to %s succeeds", group)
-                            .isEqualTo(!group.needsRepair());
-                }
+    /**
+     * Returns the highest value of the metric for each group, which is what the alerting rules use. Each node computes it
+     * from the peers that it reaches, and knows only its own faults, so the effect of timing faults is left out.
+     */
+    private Map<Integer, Integer> readCanLoseMetrics() {
+        Diagnosis truth = cluster.kvctl.diagnose();
+        Map<Integer, Integer> highest = new TreeMap<>();
+        List<String> running =
+                cluster.nodes().stream().filter(cluster::isRunning).toList();
+        Collection<NodeStatus> statuses =
+                cluster.kvctl.cluster().look(running, 1_000).answers().values();
+        for (NodeStatus own : cluster.hasTimingFaults() ? List.<NodeStatus>of() : statuses) {
+            List<NodeStatus> reached = statuses.stream()
+                    .filter(peer -> truth.network().areConnected(own.nodeId(), peer.nodeId()))
+                    .toList();
+            List<FaultStatus> faults = truth.faults().stream()
+                    .filter(fault -> own.faults().contains(fault.id()))
+                    .toList();
+            for (ShardMap.Group group : truth.map().groups()) {
+                highest.merge(
+                        group.groupId(),
+                        GroupDiagnosis.of(group, truth.map(), reached, faults).margin(),
+                        Math::max);
             }
         }
-        return failures;
+        return highest;
+    }
+
+    private void checkCausesAreMentioned(Diagnosis diagnosis, Map<String, String> views) {
+        String status = views.get("status").replaceAll("\\s+", " ");
+        if (cluster.hidden.isEmpty()) {
+            for (FaultStatus fault : cluster.kvctl.diagnose().faults()) {
+                assertThat(status)
+                        .as("the undo of %s", fault.description())
+                        .containsPattern("heal( \\w+)* " + fault.id());
+            }
+        }
+        if (diagnosis.map().moves() > 0) {
+            assertThat(status).containsPattern("move of shard 0");
+            assertThat(views.get("migrations")).doesNotContain("its turn");
+        }
+        if (!cluster.hasBrokenLinks()) {
+            assertThat(status).doesNotContain("Check the network");
+        } else if (countBrokenLinks(diagnosis) > 0) {
+            assertThat(status).contains("Check the network");
+        }
     }
 
     private CommandResult put(int shard) {
-        int shardCount = cluster.kvctl.cluster().map().shardGroups().length;
-        String key = Stream.generate(() -> "k" + ++keyNumber)
-                .filter(each -> Shards.forKey(each.getBytes(UTF_8), shardCount) == shard)
-                .findFirst()
-                .orElseThrow();
+        String key =
+                ShardProbe.keyIn(shard, cluster.kvctl.cluster().map().shardGroups().length, "k" + ++keyNumber + "-");
         CommandResult put = cluster.run("put " + key + " 1");
         if (put.code() == 6) {
             assertThat(put.err()).startsWith("Outcome unknown");
@@ -143,17 +206,21 @@ class DiagnosisTruthTest {
         return put;
     }
 
-    /** Runs one of the commands that the error recommends, and checks that the same put then succeeds. */
-    private void checkHintRepairs(Diagnosis before, int shard, CommandResult failure) {
+    /** Runs one of the commands that the error of a put recommends, and checks that the same put then succeeds. */
+    private void checkHintRepairs(int shard) {
+        Diagnosis before = cluster.kvctl.diagnose();
+        CommandResult failure = put(shard);
         List<String> remedies = REMEDY.matcher(failure.err().replaceAll("\\s+", " "))
                 .results()
                 .map(match -> match.group(1))
                 .toList();
         if (remedies.isEmpty()) {
-            assertThat(cluster.hasBrokenLinks()).as("no command is recommended").isTrue();
+            assertThat(cluster.hasBrokenLinks() || failure.err().contains("undo: "))
+                    .as("a command is recommended")
+                    .isTrue();
             return;
         }
-        String remedy = remedies.get(cluster.random().nextInt(remedies.size()));
+        String remedy = cluster.pickOne(remedies);
         cluster.run(remedy);
         cluster.kvctl.cluster().runFor(BrokenCluster.SETTLE_MS);
         CommandResult retry = put(shard);
@@ -183,8 +250,9 @@ class DiagnosisTruthTest {
             }
         }
         cluster.kvctl.cluster().runFor(BrokenCluster.SETTLE_MS);
-        assertThat(cluster.kvctl.diagnose().isHealthy())
-                .as("healthy after every undo")
+        assertThat(cluster.run("faults").out()).as("after every undo").contains("The cluster is healthy.");
+        assertThat(ShardProbe.run(cluster.kvctl.cluster()).hasNoFailure())
+                .as("requests succeed after every undo")
                 .isTrue();
         cluster.run("migrate resume").assertSuccess();
         cluster.run("wait migrated").assertSuccess();

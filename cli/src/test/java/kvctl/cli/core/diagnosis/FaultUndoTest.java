@@ -8,6 +8,7 @@ import java.util.SplittableRandom;
 import java.util.stream.LongStream;
 import kvctl.Rounds;
 import kvctl.cli.SimulatedShell;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.protocol.FaultStatus;
 import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.io.TempDir;

@@ -8,8 +8,10 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.cli.command.repl.Prompts;
-import kvctl.cli.core.diagnosis.GroupDiagnosis.State;
 import kvctl.cli.core.syntax.PastedPromptDetector;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.GroupDiagnosis.State;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 
@@ -19,27 +21,27 @@ final class TerminalViews {
 
     static void checkAgreement(BrokenCluster cluster, Diagnosis diagnosis) {
         String availability = new DiagnosisText(diagnosis, "").availability();
-        checkStatusTable(cluster.run("status").assertSuccess().out(), diagnosis, availability);
+        checkStatusTable(cluster.observe("status").assertSuccess().out(), diagnosis, availability);
         checkStatusJson(
-                parse(cluster.kvctl.run("status -o json").assertSuccess().out()), diagnosis);
+                parse(cluster.observer.run("status -o json").assertSuccess().out()), diagnosis);
         checkPrompt(Prompts.render(diagnosis), diagnosis);
-        checkDoctor(parse(cluster.run("doctor -o json").out()).get("rows"), diagnosis, availability);
+        checkDoctor(parse(cluster.observer.run("doctor -o json").out()).get("rows"), diagnosis, availability);
         ShardMap map = diagnosis.map();
         ShardMap.Group owner = map.owner(Shards.forKey(new byte[] {'a'}, map.shardGroups().length));
-        assertThat(cluster.run("locate a").assertSuccess().out())
+        assertThat(cluster.observe("locate a").assertSuccess().out())
                 .containsPattern(owner.name() + " +" + leaderName(diagnosis, diagnosis.group(owner.groupId())) + " ");
     }
 
     private static String leaderName(Diagnosis diagnosis, GroupDiagnosis group) {
-        return group.leaderId() == 0 ? "none" : diagnosis.map().nodeName(group.leaderId());
+        return group.leaderId() == 0 ? "(none|unknown)" : diagnosis.map().nodeName(group.leaderId());
     }
 
     private static void checkStatusTable(String table, Diagnosis diagnosis, String availability) {
         assertThat(table.replace('\n', ' ')).contains(availability);
         for (NodeDiagnosis node : diagnosis.nodes()) {
             assertThat(table)
-                    .containsPattern(
-                            "\n" + node.name() + "  +" + node.condition().word() + "  ");
+                    .containsPattern("\n" + node.name() + "  +([A-Z]  +)?"
+                            + node.condition().word() + "  ");
         }
         for (GroupDiagnosis group : diagnosis.groups()) {
             String row = table.lines()
@@ -50,7 +52,9 @@ final class TerminalViews {
             long counted = group.members().stream()
                     .filter(id -> !row.contains("(n" + id + ")"))
                     .count();
-            assertThat(2 * counted > group.members().size()).as(row).isEqualTo(!group.needsRepair());
+            if (group.state() != State.UNKNOWN) {
+                assertThat(2 * counted > group.members().size()).as(row).isEqualTo(!group.needsRepair());
+            }
         }
     }
 
@@ -78,9 +82,11 @@ final class TerminalViews {
             return;
         }
         assertThat(prompt.contains("no majority")).as(prompt).isEqualTo(lost > 0);
+        assertThat(prompt.contains(" | ")).as(prompt).isEqualTo(diagnosis.isSplit());
         for (NodeDiagnosis node : diagnosis.nodes()) {
-            if (node.condition() == NodeCondition.UP) {
-                assertThat(prompt).doesNotContain(node.name());
+            if (node.condition() == NodeCondition.UP
+                    || node.condition() == NodeCondition.CUT_OFF && diagnosis.isSplit()) {
+                assertThat(prompt.replaceFirst("\\([^,]* \\| [^,]*", "")).doesNotContain(node.name());
             } else {
                 assertThat(prompt)
                         .containsPattern("(" + node.name() + "( n\\d)*|\\d nodes) "
@@ -96,18 +102,23 @@ final class TerminalViews {
                 + row.get("check").asText() + " " + row.get("finding").asText()));
         for (NodeDiagnosis node : diagnosis.nodes()) {
             String subject = "\\w+ (nodes|links|disk) " + node.name();
-            String state = node.condition() == NodeCondition.DOWN
-                    ? " was killed"
-                    : " is " + node.condition().word();
+            String state = switch (node.condition()) {
+                case DOWN -> " (was killed|is down)";
+                case UNKNOWN -> " (rejects|does not respond to) this client";
+                default -> " is " + node.condition().word();
+            };
             if (node.condition() == NodeCondition.UP) {
                 assertThat(findings).noneMatch(finding -> finding.matches(subject + " (is|was) .*"));
             } else {
                 assertThat(findings).anyMatch(finding -> finding.matches(subject + state + ".*"));
             }
         }
-        assertThat(findings.stream().anyMatch(finding -> finding.startsWith("problem groups ")))
-                .as("%s", findings)
-                .isEqualTo(diagnosis.groups().stream().anyMatch(group -> group.state() != State.AVAILABLE));
+        if (diagnosis.groups().stream().noneMatch(group -> group.state() == State.UNKNOWN)) {
+            assertThat(findings.stream().anyMatch(finding -> finding.startsWith("problem groups ")))
+                    .as("%s", findings)
+                    .isEqualTo(diagnosis.groups().stream().anyMatch(group -> group.state() != State.AVAILABLE)
+                            || diagnosis.shards().stream().anyMatch(ShardDiagnosis::isFrozen));
+        }
         if (availability.contains("rites fail")) {
             assertThat(findings).contains("problem groups " + availability);
         }

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.LongConsumer;
 import kvctl.client.KvClient;
+import kvctl.client.KvException;
 import kvctl.protocol.ShardMap;
 
 /** Takes snapshots of a simulated cluster with the node pollers that {@code top} and the web UI use. */
@@ -28,8 +29,11 @@ public final class SimulatedSnapshots {
         map.nodes().forEach(node -> pollers.get(node).pollHealth());
         runFor.accept(POLL_TIME_MS);
         Map<Integer, ClusterSnapshot.ObservedNode> observed = new HashMap<>();
-        pollers.forEach((node, poller) ->
-                observed.put(node.nodeId(), poller.toObservedNode(processes.getOrDefault(node.name(), NodeState.UP))));
+        pollers.forEach((node, poller) -> {
+            KvException failure = poller.lastResult().failure();
+            NodeState state = failure == null ? NodeState.UP : NodeState.ofFailure(failure);
+            observed.put(node.nodeId(), poller.toObservedNode(processes.getOrDefault(node.name(), state)));
+        });
         return new ClusterSnapshot("demo", map, observed, List.of());
     }
 }

@@ -15,6 +15,7 @@ import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.ui.top.HotkeyCommandRunner.CommandStatus;
+import kvctl.node.health.NodeReport;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationPhase;
@@ -222,8 +223,9 @@ class TopRendererTest {
                         List.of(),
                         List.of(),
                         List.of(),
-                        migrations,
-                        ClusterSnapshot.Health.UNKNOWN));
+                        NodeReport.of(nodeStates.get(1).diagnostics(), null, true)
+                                .with(List.of(), migrations),
+                        false));
     }
 
     @Test

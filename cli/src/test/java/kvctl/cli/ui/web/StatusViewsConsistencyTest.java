@@ -194,7 +194,10 @@ final class StatusViewsConsistencyTest {
         ClusterSnapshot snapshot = toSnapshot(view);
 
         assertThat(snapshot.diagnose().group(1).margin()).isEqualTo(scenario.tolerableFailures);
-        assertThat(renderStatus(view)).contains(scenario.expectedStatus);
+        // A remote client cannot tell a node that was paused a moment ago from one that only it cannot reach.
+        boolean isStillHeard = scenario == Scenario.PAUSED && afterMs < SETTLE_TIME_MS;
+        assertThat(renderStatus(view))
+                .contains(isStillHeard ? "does not respond to this client" : scenario.expectedStatus);
         assertThat(renderTop(snapshot)).contains(scenario.expectedTop.replace("writes wait", "writes fail"));
         String leader = SystemUnderTest.leadersByGroup(view).get("g1").node();
         assertThat(leader).as("check").isEqualTo(snapshot.leaderId(1) == 0 ? null : "n" + snapshot.leaderId(1));
@@ -221,9 +224,9 @@ final class StatusViewsConsistencyTest {
      *
      * @param label a label such as {@code n1: leader, 2 followers}
      */
-    private static void assertLabelMatchesNodeState(String label, ClusterView view) {
+    private void assertLabelMatchesNodeState(String label, ClusterView view) {
         ClusterView.Node node = view.node(label.charAt(1) - '0');
-        int followers = view.quorumHealth(view.map().group("g1")).connectedVoters() - 1;
+        int followers = toSnapshot(view).diagnose().group(1).connected().size() - 1;
         if (!node.isUp()) {
             assertThat(label).endsWith(": down, not running");
         } else if (node.equals(view.leader(1))) {

@@ -1,4 +1,4 @@
-package kvctl.cli.core.diagnosis;
+package kvctl.node.health;
 
 /** The state of a node, with the one word that all output for people uses for it. */
 public enum NodeCondition {
@@ -15,7 +15,9 @@ public enum NodeCondition {
     STARTING("starting"),
     /** A command has suspended the node's process. */
     PAUSED("paused"),
-    /** Requests to the node time out for an unknown reason. */
+    /** The client could not ask the node, which rejects its credentials or is reachable only for the other nodes. */
+    UNKNOWN("unknown"),
+    /** Requests to the node time out for an unknown reason, and no other node has heard from it. */
     NOT_RESPONDING("not responding"),
     /** The node does not accept connections. */
     DOWN("down");

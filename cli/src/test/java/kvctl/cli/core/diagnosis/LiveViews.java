@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -17,35 +16,37 @@ import kvctl.cli.core.monitor.SimulatedSnapshots;
 import kvctl.cli.core.monitor.SnapshotJsonEncoder;
 import kvctl.cli.ui.top.TopRenderer;
 import kvctl.cli.ui.top.WriteRateTracker;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
+import kvctl.node.health.GroupDiagnosis;
 
-/** Compares the screen of {@code top} and the web UI's JSON with the diagnosis that {@code status} shows. */
-class LiveViewsTruthTest {
-    @ParameterizedTest
-    @MethodSource("kvctl.cli.core.diagnosis.DiagnosisTruthTest#seeds")
-    void topAndWebUiAgreeWithStatus(long seed, @TempDir Path home) throws JsonProcessingException {
-        try (BrokenCluster cluster = new BrokenCluster(seed, home)) {
-            Map<String, NodeState> processes = new HashMap<>();
-            cluster.down.forEach(node -> processes.put(node, NodeState.KILLED));
-            cluster.paused.forEach(node -> processes.put(node, NodeState.PAUSED));
-            Diagnosis expected = cluster.kvctl.diagnose();
-            ClusterSnapshot snapshot = SimulatedSnapshots.poll(
-                    cluster.kvctl.client(), expected.map(), processes, cluster.kvctl.cluster()::runFor);
-            try {
-                checkTop(snapshot, expected);
-                checkWebUi(snapshot, expected);
-            } catch (AssertionError e) {
-                throw new AssertionError(e.getMessage() + "\n" + cluster.transcript, e);
-            }
+/** Checks the screen of {@code top} and the web UI's JSON, and that they agree with {@code status}. */
+final class LiveViews {
+    private LiveViews() {}
+
+    /** Returns the text of both views. */
+    static String check(BrokenCluster cluster, Diagnosis expected) throws JsonProcessingException {
+        Map<String, NodeState> processes = new HashMap<>();
+        if (cluster.observer.equals(cluster.kvctl)) {
+            cluster.nodes().stream()
+                    .filter(node -> !cluster.isRunning(node))
+                    .forEach(node -> processes.put(node, NodeState.ofProcess(cluster.stateOf(node))));
         }
-    }
-
-    private static void checkTop(ClusterSnapshot snapshot, Diagnosis expected) {
+        ClusterSnapshot snapshot = SimulatedSnapshots.poll(
+                cluster.observer.client(), expected.map(), processes, cluster.kvctl.cluster()::runFor);
         TopRenderer.ViewState view = new TopRenderer.ViewState(0, 0, List.of(), false);
         String screen = String.join(
-                "\n", TopRenderer.render(new TestConsole().console(), snapshot, new WriteRateTracker(), view, 300, 40));
+                "\n",
+                TopRenderer.render(new TestConsole().console(), snapshot, new WriteRateTracker(), view, 1000, 80));
+        JsonNode json = new JsonMapper().readTree(SnapshotJsonEncoder.encodeSnapshot(snapshot, 0, text -> true));
+        cluster.transcript.append(screen).append('\n');
+        // A fault that depends on timing makes any two polls differ.
+        if (!cluster.hasTimingFaults()) {
+            checkTop(screen, expected);
+            checkWebUi(json, expected);
+        }
+        return screen + json.get("sentences");
+    }
+
+    private static void checkTop(String screen, Diagnosis expected) {
         for (NodeDiagnosis node : expected.nodes()) {
             assertThat(screen)
                     .contains("\n  " + node.name() + "  " + node.condition().word());
@@ -53,7 +54,8 @@ class LiveViewsTruthTest {
         for (GroupDiagnosis group : expected.groups()) {
             String state = group.state() != GroupDiagnosis.State.AVAILABLE
                     ? group.state().word()
-                    : "(" + (group.margin() == 0 ? "can't lose" : "survives " + group.margin()) + "|.* frozen)";
+                    : "(" + (group.margin() == 0 ? "can't lose" : "survives " + group.margin())
+                            + "|available|.* frozen)";
             assertThat(screen).containsPattern("\n" + group.name() + " .*/s  " + state);
         }
         new DiagnosisText(expected, "")
@@ -61,8 +63,7 @@ class LiveViewsTruthTest {
                 .forEach(line -> assertThat(screen).contains(line));
     }
 
-    private static void checkWebUi(ClusterSnapshot snapshot, Diagnosis expected) throws JsonProcessingException {
-        JsonNode json = new JsonMapper().readTree(SnapshotJsonEncoder.encodeSnapshot(snapshot, 0, text -> true));
+    private static void checkWebUi(JsonNode json, Diagnosis expected) {
         assertThat(json.get("nodes").findValuesAsText("condition"))
                 .isEqualTo(expected.nodes().stream()
                         .map(node -> node.condition().word())

@@ -1,0 +1,209 @@
+package kvctl.cli.core.diagnosis;
+
+import static kvctl.cli.core.diagnosis.DiagnosisText.groupBy;
+import static kvctl.cli.core.diagnosis.DiagnosisText.subjectAndVerb;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import kvctl.cluster.local.NodeRun;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.GroupDiagnosis.State;
+import kvctl.node.health.NodeCondition;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.MigrationPhase;
+import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
+
+/** Lists the causes of a cluster's problems. Nodes and shards in the same situation share a {@link Cause}. */
+public final class CauseFinder {
+    private static final String CHECK_NETWORK = "Check the network.";
+
+    private final Diagnosis diagnosis;
+    private final DiagnosisText text;
+
+    CauseFinder(Diagnosis diagnosis, DiagnosisText text) {
+        this.diagnosis = diagnosis;
+        this.text = text;
+    }
+
+    /** Returns all causes, except those of the nodes that the caller explains itself. */
+    public List<Cause> allExcept(Collection<String> nodeNames) {
+        List<Cause> causes = new ArrayList<>();
+        boolean isSplit = diagnosis.isSplit();
+        List<FaultStatus> splitting = isSplit ? diagnosis.faultsBetweenSides() : List.of();
+        if (isSplit) {
+            Cause split = Cause.of("The network is split into " + text.describeSides() + ".");
+            causes.add(
+                    splitting.isEmpty()
+                            ? split.withAdvice("No fault is active there. " + CHECK_NETWORK)
+                            : split.withUndo(heal(splitting)));
+        }
+        List<NodeDiagnosis> affected = diagnosis.nodes().stream()
+                .filter(node -> node.condition() != NodeCondition.UP && !nodeNames.contains(node.name()))
+                .filter(node ->
+                        !(isSplit && node.condition() == NodeCondition.CUT_OFF && splitting.containsAll(node.causes())))
+                .toList();
+        groupBy(affected, CauseFinder::causeKey).values().forEach(nodes -> causes.add(ofNodes(nodes)));
+        for (FaultStatus fault : diagnosis.otherFaults()) {
+            causes.add(Cause.of(DiagnosisText.faultName(fault) + " is active.").withUndo(heal(List.of(fault))));
+        }
+        if (!isSplit || !splitting.isEmpty()) {
+            causes.addAll(ofBrokenLinks(isSplit));
+        }
+        if (!diagnosis.isHealthy()) {
+            causes.addAll(ofMoves());
+        }
+        return causes;
+    }
+
+    private static List<Object> causeKey(NodeDiagnosis node) {
+        return Arrays.asList(
+                node.condition(),
+                node.condition().responds() ? null : node.process(),
+                node.rejectsClient(),
+                node.causes());
+    }
+
+    private List<Cause> ofBrokenLinks(boolean isSplit) {
+        List<Cause> causes = new ArrayList<>();
+        for (NodeDiagnosis node : diagnosis.nodes()) {
+            List<Integer> peers = node.unreachablePeers().stream()
+                    .filter(peer -> peer > node.nodeId()
+                            && diagnosis.network().isBroken(node.nodeId(), peer)
+                            && (isSplit || !isCutOffByNetwork(node) && !isCutOffByNetwork(diagnosis.node(peer))))
+                    .toList();
+            if (!peers.isEmpty()) {
+                causes.add(Cause.of(node.name() + " has no connection to " + text.nodeNames(peers, "and") + ".")
+                        .withAdvice(CHECK_NETWORK));
+            }
+        }
+        return causes;
+    }
+
+    /** Returns whether the node's own sentence already blames the network. */
+    private static boolean isCutOffByNetwork(NodeDiagnosis node) {
+        return node.condition() == NodeCondition.CUT_OFF && node.causes().isEmpty();
+    }
+
+    /** Describes nodes that have the same condition for the same reason. */
+    public Cause ofNodes(List<NodeDiagnosis> nodes) {
+        NodeDiagnosis first = nodes.get(0);
+        String state = subjectAndVerb(nodes, "is", "are") + first.condition().word();
+        String names = nodes.stream().map(NodeDiagnosis::name).collect(Collectors.joining(" "));
+        if (!first.causes().isEmpty()) {
+            String faults = DiagnosisText.list(
+                    first.causes().stream().map(DiagnosisText::faultName).toList(), "and");
+            return Cause.of(state + " because of " + faults + ".").withUndo(heal(first.causes()));
+        }
+        String logs = first.process() == null
+                ? nodes.size() == 1 ? "Check its process and its log." : "Check their processes and their logs."
+                : text.quoteCommand("cluster logs " + first.name()) + " shows what happened.";
+        Cause plain = Cause.of(state + ".");
+        return switch (first.condition()) {
+            case CUT_OFF ->
+                Cause.of(state + " from " + describePeers(nodes) + ", and no fault is active there.")
+                        .withAdvice(CHECK_NETWORK);
+            case FULL -> plain.withAdvice("Free up space, or delete keys.");
+            case WIPED -> Cause.of(state + ", and the others have not accepted the empty disk yet.");
+            case NEW ->
+                Cause.of(state + ", with an empty disk.")
+                        .withAdvice("A new cluster starts once all its nodes are running.");
+            case PAUSED -> plain.withUndo(text.command("resume " + names));
+            case DOWN ->
+                first.process() == null ? plain.withAdvice(logs) : ofExit(nodes, logs, text.command("start " + names));
+            case NOT_RESPONDING -> plain.withAdvice(logs);
+            case UNKNOWN ->
+                first.rejectsClient()
+                        ? Cause.of(subjectAndVerb(nodes, "rejects", "reject") + "this client's token or certificate.")
+                                .withAdvice("After a change of either, a node must be restarted.")
+                        : Cause.of(subjectAndVerb(nodes, "does", "do")
+                                        + "not respond to this client, but may be running.")
+                                .withAdvice("Check the connection from this machine.");
+            case UP, STARTING -> plain;
+        };
+    }
+
+    private String describePeers(List<NodeDiagnosis> nodes) {
+        List<Integer> others = nodes.stream()
+                .flatMap(node -> node.unreachablePeers().stream())
+                .filter(peer -> nodes.stream().noneMatch(node -> node.nodeId() == peer))
+                .distinct()
+                .toList();
+        return others.isEmpty() ? "each other" : text.nodeNames(others, "and");
+    }
+
+    private static Cause ofExit(List<NodeDiagnosis> nodes, String logs, String start) {
+        NodeRun.State process = nodes.get(0).process();
+        if (process == NodeRun.State.KILLED || process == NodeRun.State.STOPPED) {
+            return Cause.of(subjectAndVerb(nodes, "was", "were") + process.text() + ".")
+                    .withUndo(start);
+        }
+        return process == NodeRun.State.DIED
+                ? Cause.of(subjectAndVerb(nodes, "has", "have") + "crashed.")
+                        .withAdvice(logs)
+                        .withHint(start)
+                : Cause.of(subjectAndVerb(nodes, "is", "are") + "down.").withHint(start);
+    }
+
+    private String heal(List<FaultStatus> faults) {
+        return text.command("heal " + faults.stream().map(FaultStatus::id).collect(Collectors.joining(" ")));
+    }
+
+    /** Describes the shards that are moving between each pair of groups, with what holds them up. */
+    public List<Cause> ofMoves() {
+        List<Cause> causes = new ArrayList<>();
+        for (List<ShardDiagnosis> shards : groupBy(
+                        diagnosis.shards(),
+                        shard -> shard.target() == null
+                                ? null
+                                : Arrays.asList(shard.owner(), shard.target(), findObstacle(shard)))
+                .values()) {
+            ShardDiagnosis first = shards.get(0);
+            String obstacle = findObstacle(first);
+            causes.add(Cause.of("The move of " + DiagnosisText.shardNames(shards)
+                    + (first.owner() == null ? "" : " from " + first.owner().name()) + " to "
+                    + first.target().name()
+                    + (obstacle == null ? " has not finished." : " is stuck, because " + obstacle + ".")));
+        }
+        if (diagnosis.areMovesPaused()) {
+            MigrationPhase phase = diagnosis.map().steering().pauseAt();
+            causes.add(Cause.of("Moves are paused" + (phase == null ? "." : " at " + phase.word() + "."))
+                    .withUndo(text.command("migrate resume")));
+        }
+        return causes;
+    }
+
+    /** Says which failure keeps a shard's move from finishing. Returns null if none is known to, or there is no move. */
+    public @Nullable String findObstacle(ShardDiagnosis shard) {
+        GroupDiagnosis target = shard.target();
+        if (target == null) {
+            return null;
+        }
+        // The target needs its source until it serves the shard, and the controller to record that.
+        List<GroupDiagnosis> needed = Stream.of(
+                        target.equals(shard.server()) ? null : shard.owner(),
+                        target,
+                        diagnosis.group(ShardMap.CONTROLLER))
+                .filter(Objects::nonNull)
+                .toList();
+        for (GroupDiagnosis group : needed) {
+            if (group.state() == State.NO_MAJORITY || group.needsRepair() && group.equals(target)) {
+                return (group.isController() ? "the controller" : group.name()) + " has no majority"
+                        + (group.state() == State.FULL ? " with space" : "");
+            }
+        }
+        return needed.stream()
+                .filter(group -> group.leaderId() != 0
+                        && target.leaderId() != 0
+                        && !diagnosis.network().areConnected(group.leaderId(), target.leaderId()))
+                .map(group -> "the leaders of " + DiagnosisText.groupNames(List.of(group, target))
+                        + " can't reach each other")
+                .findFirst()
+                .orElse(null);
+    }
+}

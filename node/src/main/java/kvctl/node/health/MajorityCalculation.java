@@ -1,0 +1,266 @@
+package kvctl.node.health;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.IntPredicate;
+import kvctl.node.health.GroupDiagnosis.Certainty;
+import kvctl.node.health.GroupDiagnosis.State;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Voice;
+
+/** Works out the {@link GroupDiagnosis} of one group. */
+final class MajorityCalculation {
+    private final ShardMap.Group group;
+    private final Map<Integer, NodeReport> reports;
+    private final Network network;
+
+    /** The replicas on the nodes that have responded. */
+    private final Map<Integer, NodeReport.Replica> replicas = new LinkedHashMap<>();
+
+    /** The node that leads in the highest term according to the reports, even without a majority, or 0. */
+    private final int claimedLeader;
+
+    private final List<Integer> members;
+    private final int quorum;
+
+    MajorityCalculation(ShardMap.Group group, Map<Integer, NodeReport> reports, Network network) {
+        this.group = group;
+        this.reports = reports;
+        this.network = network;
+        reports.forEach((id, report) -> {
+            NodeReport.Replica replica = report.replicas().get(group.groupId());
+            if (replica != null) {
+                replicas.put(id, replica);
+            }
+        });
+        this.claimedLeader = findClaimedLeader();
+        NodeReport.Replica leader = replicas.get(claimedLeader);
+        this.members = leader == null ? group.nodeIds() : findVotingMembers(leader);
+        // A leader in term 0 was not elected, and needs no majority. A Redis master that runs as a program is one.
+        this.quorum = leader != null && leader.term() == 0 ? 1 : members.size() / 2 + 1;
+    }
+
+    /** Finds the leader. One that could not be asked is known from its followers. */
+    private int findClaimedLeader() {
+        Integer asked = Voice.leader(replicas);
+        return replicas.values().stream()
+                .filter(replica -> is(replica.leaderId(), NodeCondition.UNKNOWN)
+                        && (asked == null
+                                || replica.term() > replicas.get(asked).term()))
+                .max(Comparator.comparingLong(NodeReport.Replica::term))
+                .map(NodeReport.Replica::leaderId)
+                .orElse(asked == null ? 0 : asked);
+    }
+
+    /**
+     * Returns the members whose votes count. While replicas move, the shard map already lists the new members, but the
+     * leader commits with the old ones until the new ones have caught up.
+     */
+    private List<Integer> findVotingMembers(NodeReport.Replica leader) {
+        boolean isListed = group.nodeIds().contains(claimedLeader);
+        boolean isMoving = !isListed
+                || leader.followers().stream().anyMatch(peer -> !group.nodeIds().contains(peer.nodeId()))
+                || replicas.values().stream().anyMatch(replica -> replica.is(Role.LEARNER));
+        if (!isMoving || leader.followers().isEmpty() && isListed) {
+            return group.nodeIds();
+        }
+        List<Integer> voting = new ArrayList<>(List.of(claimedLeader));
+        for (NodeStatus.Peer peer : leader.followers()) {
+            NodeReport.Replica replica = replicas.get(peer.nodeId());
+            boolean isOld = peer.matchIndex() > 0 || !group.nodeIds().contains(peer.nodeId());
+            if (replica == null ? isOld : !replica.is(Role.LEARNER)) {
+                voting.add(peer.nodeId());
+            }
+        }
+        voting.sort(null);
+        return voting;
+    }
+
+    GroupDiagnosis diagnose() {
+        List<Integer> voters = filter(members, id -> votes(id) || is(id, NodeCondition.UNKNOWN));
+        List<Integer> reachable = claimedLeader == 0 ? List.of() : network.connectedTo(claimedLeader, voters);
+        List<Integer> confirmed = filter(reachable, this::isConfirmedByLeader);
+        boolean isLed = confirmed.size() >= quorum;
+        List<Integer> connected = isLed ? confirmed : findBestElectorate(voters);
+        List<Integer> writable = findWritable(connected);
+        List<Integer> working = isLed
+                ? filter(
+                        writable,
+                        id -> !network.effectBetween(claimedLeader, id).isAtLeast(FaultEffect.DISRUPTS))
+                : findLargestStar(writable, FaultEffect.DISRUPTS);
+        Certainty certainty = assessCertainty(isLed, writable.size() >= quorum ? writable : connected);
+        State state;
+        if (certainty == Certainty.NO_ROLES) {
+            state = State.UNKNOWN;
+        } else if (writable.size() < quorum) {
+            state = diagnoseOutage(connected);
+        } else if (isLed) {
+            state = certainty == Certainty.NONE ? State.UNKNOWN : State.AVAILABLE;
+        } else {
+            state = isDisrupted() || filter(writable, this::votes).size() < quorum ? State.UNKNOWN : State.ELECTING;
+        }
+        // A voter that the leader cannot reach may still help to elect the next one.
+        List<Integer> electors = filter(
+                voters, id -> working.contains(id) || isLed && !reachable.contains(id) && !is(id, NodeCondition.FULL));
+        int margin = findMargin(working, electors);
+        return new GroupDiagnosis(
+                group,
+                state,
+                certainty,
+                isLed ? claimedLeader : 0,
+                members,
+                connected,
+                working,
+                isLed && writable.size() >= quorum ? Math.max(0, margin) : margin,
+                filter(working, id -> !hasMajority(without(working, id), without(electors, id))));
+    }
+
+    /** Returns whether the leader has recently heard from a member. An external program does not report that. */
+    private boolean isConfirmedByLeader(int id) {
+        NodeReport.Replica leader = replicas.get(claimedLeader);
+        if (leader == null) {
+            return !replicas.containsKey(id) || replicas.get(id).leaderId() == claimedLeader;
+        }
+        NodeReport.Replica replica = replicas.get(id);
+        boolean seeksLeader = replica != null && (replica.is(Role.PRE_CANDIDATE) || replica.is(Role.CANDIDATE));
+        return id == claimedLeader || leader.followers().isEmpty() || leader.hasRecentReplyFrom(id) && !seeksLeader;
+    }
+
+    /** Returns the members that can write together. Those that are connected only through a full one cannot. */
+    private List<Integer> findWritable(List<Integer> connected) {
+        return findLargestStar(filter(connected, id -> !is(id, NodeCondition.FULL)), FaultEffect.BLOCKS);
+    }
+
+    /** Returns the most nodes that one of them reaches over links on which faults have less than the given effect. */
+    private List<Integer> findLargestStar(List<Integer> nodes, FaultEffect limit) {
+        return nodes.stream()
+                .map(center ->
+                        filter(nodes, id -> !network.effectBetween(center, id).isAtLeast(limit)))
+                .max(Comparator.comparingInt(List::size))
+                .orElse(List.of());
+    }
+
+    /** Diagnoses a group that lacks a majority with space. The members that do not respond may have one elsewhere. */
+    private State diagnoseOutage(List<Integer> connected) {
+        List<Integer> possible = filter(
+                members, id -> votes(id) || is(id, NodeCondition.UNKNOWN) || is(id, NodeCondition.NOT_RESPONDING));
+        boolean hasSilentMembers = possible.stream().anyMatch(id -> is(id, NodeCondition.NOT_RESPONDING));
+        List<Integer> electorate = hasSilentMembers ? findBestElectorate(possible) : connected;
+        if (findWritable(electorate).size() >= quorum) {
+            return State.UNKNOWN;
+        }
+        return electorate.size() < quorum ? State.NO_MAJORITY : State.FULL;
+    }
+
+    private Certainty assessCertainty(boolean isLed, List<Integer> candidates) {
+        if (Voice.areAllRolesUnknown(replicas.values())) {
+            return Certainty.NO_ROLES;
+        }
+        // A member that nobody reaches matters only to a group that lacks a majority without it.
+        boolean isAnyUnasked = members.stream()
+                .anyMatch(id -> is(id, NodeCondition.UNKNOWN)
+                        || is(id, NodeCondition.NOT_RESPONDING) && candidates.size() < quorum);
+        if (!isAnyUnasked && network.timingEffectWithin(runningMembers()) == FaultEffect.NONE) {
+            return Certainty.FULL;
+        }
+        if (!isLed || !replicas.containsKey(claimedLeader)) {
+            return Certainty.NONE;
+        }
+        if (countAskedBelow(candidates, FaultEffect.SLOWS) >= quorum) {
+            return Certainty.PRESENT;
+        }
+        return countAskedBelow(candidates, FaultEffect.DISRUPTS) >= quorum ? Certainty.SLOWED : Certainty.NONE;
+    }
+
+    private int countAskedBelow(List<Integer> candidates, FaultEffect limit) {
+        return filter(
+                        candidates,
+                        id -> votes(id)
+                                && !network.effectBetween(claimedLeader, id).isAtLeast(limit))
+                .size();
+    }
+
+    private boolean isDisrupted() {
+        return network.timingEffectWithin(runningMembers()) == FaultEffect.DISRUPTS;
+    }
+
+    private List<Integer> runningMembers() {
+        return filter(members, id -> replicas.containsKey(id) || is(id, NodeCondition.UNKNOWN));
+    }
+
+    /**
+     * Returns the largest set of voters that are connected to one candidate. A candidate whose log is too short for the
+     * votes of a majority counts only with the voters that would vote for it.
+     */
+    private List<Integer> findBestElectorate(List<Integer> voters) {
+        List<Integer> best = List.of();
+        for (int candidate : voters) {
+            long lastIndex = lastLogIndexOf(candidate);
+            List<Integer> connected = network.connectedTo(candidate, voters);
+            List<Integer> votes = filter(
+                    connected, id -> lastIndex == NodeReport.Replica.UNKNOWN_INDEX || lastLogIndexOf(id) <= lastIndex);
+            List<Integer> electorate = votes.size() >= quorum ? connected : votes;
+            best = electorate.size() > best.size() ? electorate : best;
+        }
+        return best;
+    }
+
+    private long lastLogIndexOf(int id) {
+        return replicas.containsKey(id) ? replicas.get(id).lastLogIndex() : NodeReport.Replica.UNKNOWN_INDEX;
+    }
+
+    /**
+     * Returns how many members may fail, whichever they are. If links between followers are blocked, that can be fewer
+     * than the surplus over a majority, because the survivors must also reach each other.
+     */
+    private int findMargin(List<Integer> working, List<Integer> electors) {
+        int margin = working.size() - quorum;
+        if (working.stream().anyMatch(id -> network.connectedTo(id, working).size() < working.size())) {
+            while (margin > 0 && !survives(margin, 0, working, electors)) {
+                margin--;
+            }
+        }
+        return margin;
+    }
+
+    /** Returns whether a majority remains after any {@code failures} of the electors from index {@code from} on. */
+    private boolean survives(int failures, int from, List<Integer> candidates, List<Integer> electors) {
+        if (failures == 0) {
+            return hasMajority(candidates, electors);
+        }
+        for (int i = from; i < electors.size(); i++) {
+            int id = electors.get(i);
+            if (!survives(failures - 1, i, without(candidates, id), without(electors, id))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private boolean hasMajority(List<Integer> candidates, List<Integer> electors) {
+        return candidates.stream()
+                .anyMatch(id -> network.connectedTo(id, electors).size() >= quorum);
+    }
+
+    /** Returns whether a member has responded, with a replica that votes. */
+    private boolean votes(int id) {
+        return replicas.containsKey(id) && Role.of(replicas.get(id).role()).votes();
+    }
+
+    private boolean is(int id, NodeCondition condition) {
+        return reports.containsKey(id) && reports.get(id).condition() == condition;
+    }
+
+    private static List<Integer> without(List<Integer> ids, int removed) {
+        return filter(ids, id -> id != removed);
+    }
+
+    private static List<Integer> filter(List<Integer> ids, IntPredicate predicate) {
+        return ids.stream().filter(predicate::test).toList();
+    }
+}
