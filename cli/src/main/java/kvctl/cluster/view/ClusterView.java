@@ -9,7 +9,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
-import java.util.stream.Stream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.protocol.FaultStatus;
@@ -131,26 +130,19 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
         return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> new ClusterView(
                         map, futures.stream().map(CompletableFuture::join).toList()))
-                .thenCompose(view -> {
-                    List<Integer> faulty = view.nodes().stream()
-                            .filter(node ->
-                                    node.isUp() && !node.status().faults().isEmpty())
-                            .map(node -> node.info().nodeId())
-                            .toList();
-                    // A node that a slow disk has stalled still lists its faults, and does so at once.
-                    List<Integer> stalled = view.nodes().stream()
-                            .filter(node -> !node.isUp() && node.problem().code() == KvException.Code.TIMED_OUT)
-                            .map(node -> node.info().nodeId())
-                            .toList();
-                    return NetworkPartitions.fetchFaults(client, faulty, nodeTimeoutMs)
-                            .thenCombine(
-                                    NetworkPartitions.fetchFaults(client, stalled, STALLED_NODE_TIMEOUT_MS),
-                                    (faults, more) -> new ClusterView(
-                                            map,
-                                            view.nodes,
-                                            Stream.concat(faults.stream(), more.stream())
-                                                    .toList()));
-                });
+                .thenCompose(view -> view.fetchFaults(client, nodeTimeoutMs));
+    }
+
+    /** Adds the details of the active faults. A node that a slow disk has stalled still lists its faults, and at once. */
+    private CompletableFuture<ClusterView> fetchFaults(KvClient client, long nodeTimeoutMs) {
+        Map<Integer, Long> timeoutsMs = new LinkedHashMap<>();
+        for (Node node : nodes) {
+            if (node.isUp() ? !node.status().faults().isEmpty() : node.problem().code() == KvException.Code.TIMED_OUT) {
+                timeoutsMs.put(node.info().nodeId(), node.isUp() ? nodeTimeoutMs : STALLED_NODE_TIMEOUT_MS);
+            }
+        }
+        return NetworkPartitions.fetchFaults(client, timeoutsMs)
+                .thenApply(faults -> new ClusterView(map, nodes, faults));
     }
 
     /**

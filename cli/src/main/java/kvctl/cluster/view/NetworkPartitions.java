@@ -3,6 +3,7 @@ package kvctl.cluster.view;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import kvctl.client.KvClient;
 import kvctl.node.health.FaultEffect;
@@ -16,12 +17,11 @@ import kvctl.text.Bytes;
 public final class NetworkPartitions {
     private NetworkPartitions() {}
 
-    /** Fetches the faults that the given nodes enforce. Nodes that do not respond are skipped. */
-    static CompletableFuture<List<FaultStatus>> fetchFaults(
-            KvClient client, List<Integer> nodeIds, long nodeTimeoutMs) {
-        List<CompletableFuture<List<FaultStatus>>> futures = nodeIds.stream()
+    /** Fetches the faults that the given nodes enforce. Nodes that do not respond within their timeout are skipped. */
+    static CompletableFuture<List<FaultStatus>> fetchFaults(KvClient client, Map<Integer, Long> timeoutsMs) {
+        List<CompletableFuture<List<FaultStatus>>> futures = timeoutsMs.keySet().stream()
                 .map(id -> client.admin()
-                        .faultsAsync(id, new Request.ListFaults(), Duration.ofMillis(nodeTimeoutMs))
+                        .faultsAsync(id, new Request.ListFaults(), Duration.ofMillis(timeoutsMs.get(id)))
                         .thenApply(reply -> ((Response.FaultsReply) reply).faults())
                         .exceptionally(error -> List.of()))
                 .toList();

@@ -39,20 +39,21 @@ final class FaultReportTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = ';', textBlock = """
-            delay n1 200ms;             Messages to and from n1 are delayed by 200 ms.;              false
-            delay 200ms n1 n2;          Messages between n1 and n2 are delayed by 200 ms.;           false
-            slow n1;                    Messages to and from n1 are delayed by 200 ms.;              false
-            drop n2 0.5%;               0.5% of the messages to and from n2 are dropped.;            true
-            duplicate all 10%;          10% of the messages between all nodes arrive twice.;         true
-            reorder n1>n2 20%;          20% of the messages from n1 to n2 arrive out of order.;      true
-            disk slow 50ms n2;          Each disk sync of n2 takes 50 ms longer.;                    false
-            clock n1 rate 1.5;          The clock of n1 runs at 150% of the normal speed.;           false
-            slow 5;                     The cluster runs 5 times slower.;                            false
+            delay n1 200ms;             Messages to and from n1 are delayed by 200 ms.;              false;  true
+            delay 200ms n1 n2;          Messages between n1 and n2 are delayed by 200 ms.;           false;  true
+            slow n1;                    Messages to and from n1 are delayed by 200 ms.;              false;  true
+            drop n2 0.5%;               0.5% of the messages to and from n2 are dropped.;            true;  false
+            duplicate all 10%;          10% of the messages between all nodes arrive twice.;         true;  false
+            reorder n1>n2 20%;          20% of the messages from n1 to n2 arrive out of order.;      true;  true
+            disk slow 50ms n2;          Each disk sync of n2 takes 50 ms longer.;                    false;  false
+            clock n1 rate 1.5;          The clock of n1 runs at 150% of the normal speed.;           false;  false
+            slow 5;                     The cluster runs 5 times slower.;                            false;  false
             """)
-    void otherFaultsGetOneSentenceAndASeedOnlyIfTheyAreRandom(String command, String sentence, boolean isRandom) {
+    void otherFaultsGetASeedIfRandomAndAnEffectIfSevere(
+            String command, String sentence, boolean isRandom, boolean isSevere) {
         try (SimulatedShell shell = SimulatedShell.onTerminal(1, 3, home)) {
             CommandResult result = shell.run(command).assertSuccess();
-            assertThat(result.out()).isEqualTo(sentence + "\n");
+            assertThat(result.out()).startsWith(sentence + "\n").hasLineCount(isSevere ? 2 : 1);
             assertThat(result.err().contains("--seed")).isEqualTo(isRandom);
             assertThat(shell.run("faults").out().contains("--seed")).isEqualTo(isRandom);
         }
