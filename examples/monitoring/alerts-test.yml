@@ -155,6 +155,21 @@ tests:
               summary: "a has a slow disk, and leads no group until it has recovered."
               description: "Check the disk, and what else uses it."
 
+  - name: One repair stays overdue although it is planned again, and one finishes
+    interval: 15s
+    input_series:
+      - { series: 'kvctl_repair_overdue{job="kvctl", instance="a"}', values: 1x11 0 1x30 }
+      - { series: 'kvctl_repair_overdue{job="kvctl", instance="b"}', values: 1x8 0x34 }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: KvctlRepairIsOverdue }
+      - eval_time: 6m
+        alertname: KvctlRepairIsOverdue
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvctl, instance: a }
+            exp_annotations:
+              summary: "A replica should be replaced or copied, and is not."
+              description: "Run 'kvctl status', which says what the repair is waiting for."
+
   - name: A refused peer is not reported as unreachable
     interval: 1m
     input_series:

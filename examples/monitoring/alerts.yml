@@ -96,6 +96,15 @@ groups:
           summary: "{{ $labels.instance }} has a slow disk, and leads no group until it has recovered."
           description: "Check the disk, and what else uses it."
 
+      # The average bridges the moments in which a repair is planned again.
+      - alert: KvctlRepairIsOverdue
+        expr: avg_over_time(kvctl_repair_overdue[2m]) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A replica should be replaced or copied, and is not."
+          description: "Run 'kvctl status', which says what the repair is waiting for."
+
       - alert: KvctlPeerIsRefused
         expr: kvctl_peer_refused == 1
         for: 2m

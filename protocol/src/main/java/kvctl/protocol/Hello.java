@@ -89,6 +89,10 @@ public record Hello(
     @Internal
     public static final int LIFETIME_VERSION = 12;
 
+    /** The first protocol version in which nodes report their links, their copies and the tasks of placement. */
+    @Internal
+    public static final int PLACEMENT_DETAILS_VERSION = 12;
+
     /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;
 

@@ -19,6 +19,7 @@ import java.util.List;
  * @param faults the ids of the injected faults that are active on the node; empty on a healthy node
  * @param hasSlowDisk whether the node's disk has stayed much slower than those of its peers, so that it leads no group
  * @param pinnedGroupIds the groups that the node leads because a user chose it
+ * @param placementTasks internal: what automatic placement is doing or waiting for, if the node leads the controller
  */
 public record NodeStatus(
         int nodeId,
@@ -32,7 +33,38 @@ public record NodeStatus(
         List<Replica> replicas,
         List<String> faults,
         boolean hasSlowDisk,
-        List<Integer> pinnedGroupIds) {
+        List<Integer> pinnedGroupIds,
+        List<PlacementTask> placementTasks) {
+
+    /** Creates the status of a node that reports no tasks of automatic placement. */
+    public NodeStatus(
+            int nodeId,
+            String name,
+            long pid,
+            long uptimeMs,
+            long incarnation,
+            long dataBytes,
+            long rssBytes,
+            Store store,
+            List<Replica> replicas,
+            List<String> faults,
+            boolean hasSlowDisk,
+            List<Integer> pinnedGroupIds) {
+        this(
+                nodeId,
+                name,
+                pid,
+                uptimeMs,
+                incarnation,
+                dataBytes,
+                rssBytes,
+                store,
+                replicas,
+                faults,
+                hasSlowDisk,
+                pinnedGroupIds,
+                List.of());
+    }
 
     /** Creates the status of a node that has no slow disk and no pinned leadership. */
     public NodeStatus(

@@ -49,6 +49,7 @@ final class ResponseCodec {
     private static final int MIGRATIONS = 92;
     private static final int SHARD_MAP_WITH_ZONES = 93;
     private static final int STATUS_WITH_PLACEMENT = 94;
+    private static final int STATUS_WITH_TASKS = 95;
 
     private static final Response.Code[] CODES = Response.Code.values();
     private static final Freshness.Level[] LEVELS = Freshness.Level.values();
@@ -132,7 +133,7 @@ final class ResponseCodec {
             out.u8(ShardMapCodec.hasZones(reply.map()) ? SHARD_MAP_WITH_ZONES : SHARD_MAP);
             ShardMapCodec.writeWithZones(out, reply.map());
         } else if (response instanceof Response.StatusReply reply) {
-            out.u8(hasPlacement(reply.status()) ? STATUS_WITH_PLACEMENT : STATUS);
+            out.u8(kindOf(reply.status()));
             writeNodeStatus(out, reply.status());
         } else if (response instanceof Response.VersionReply reply) {
             out.u8(VERSION);
@@ -219,7 +220,7 @@ final class ResponseCodec {
             case MERGED_PAGE -> readMergedPage(in);
             case SHARD_MAP -> new Response.MapReply(ShardMapCodec.read(in));
             case SHARD_MAP_WITH_ZONES -> new Response.MapReply(ShardMapCodec.readWithZones(in));
-            case STATUS, STATUS_WITH_PLACEMENT -> new Response.StatusReply(readNodeStatus(in, kind != STATUS));
+            case STATUS, STATUS_WITH_PLACEMENT, STATUS_WITH_TASKS -> new Response.StatusReply(readNodeStatus(in, kind));
             case VERSION -> new Response.VersionReply(in.string());
             case DIAGNOSTICS -> new Response.SightReply(DiagnosticsCodec.read(in));
             case ENTRY_SUMMARIES -> new Response.EntryTextsReply(in.readList(4, DiagnosticsCodec::readLogEntrySummary));
@@ -409,14 +410,33 @@ final class ResponseCodec {
             }
         }
         out.writeList(status.faults(), BytesWriter::string);
-        if (hasPlacement(status)) {
+        if (kindOf(status) != STATUS) {
             out.bool(status.hasSlowDisk());
             ConfigurationCodec.writeNodeIds(out, status.pinnedGroupIds());
         }
+        if (kindOf(status) == STATUS_WITH_TASKS) {
+            out.writeList(status.placementTasks(), ResponseCodec::writePlacementTask);
+        }
     }
 
-    private static boolean hasPlacement(NodeStatus status) {
-        return status.hasSlowDisk() || !status.pinnedGroupIds().isEmpty();
+    private static void writePlacementTask(BytesWriter out, PlacementTask task) {
+        out.varint(task.groupId());
+        out.string(task.activity());
+        out.string(task.reason());
+        out.varint(task.durationMs());
+        out.bool(task.isOverdue());
+    }
+
+    private static PlacementTask readPlacementTask(BytesReader in) throws ProtocolException {
+        return new PlacementTask(in.varintAsInt(), in.string(), in.string(), in.varint(), in.bool());
+    }
+
+    /** Returns the oldest type of response that can carry the status. */
+    private static int kindOf(NodeStatus status) {
+        if (!status.placementTasks().isEmpty()) {
+            return STATUS_WITH_TASKS;
+        }
+        return status.hasSlowDisk() || !status.pinnedGroupIds().isEmpty() ? STATUS_WITH_PLACEMENT : STATUS;
     }
 
     private static void writeStorageUsage(BytesWriter out, NodeStatus.Store store) {
@@ -432,7 +452,8 @@ final class ResponseCodec {
         return new NodeStatus.Store(in.bool(), in.varint(), in.varint(100), in.varint(), in.varint(), in.varint());
     }
 
-    private static NodeStatus readNodeStatus(BytesReader in, boolean hasPlacement) throws ProtocolException {
+    private static NodeStatus readNodeStatus(BytesReader in, int kind) throws ProtocolException {
+        boolean hasPlacement = kind != STATUS;
         return new NodeStatus(
                 in.varintAsInt(),
                 in.string(),
@@ -445,7 +466,8 @@ final class ResponseCodec {
                 in.readList(12, ResponseCodec::readReplicaStatus),
                 in.readList(1, BytesReader::string),
                 hasPlacement && in.bool(),
-                hasPlacement ? ConfigurationCodec.readNodeIds(in) : List.of());
+                hasPlacement ? ConfigurationCodec.readNodeIds(in) : List.of(),
+                kind == STATUS_WITH_TASKS ? in.readList(5, ResponseCodec::readPlacementTask) : List.of());
     }
 
     private static NodeStatus.Replica readReplicaStatus(BytesReader in) throws ProtocolException {

@@ -403,7 +403,11 @@ final class SampleFrames {
                 List.of(replica),
                 List.of(randomText(), randomText()),
                 random.nextBoolean(),
-                random.nextBoolean() ? List.of() : List.of(randomInt()));
+                random.nextBoolean() ? List.of() : List.of(randomInt()),
+                random.nextBoolean()
+                        ? List.of()
+                        : List.of(new PlacementTask(
+                                randomInt(), randomText(), randomText(), randomLong(), random.nextBoolean())));
     }
 
     private NodeSight randomNodeDiagnostics() {

@@ -122,7 +122,7 @@ final class LeaderState {
         List<RaftStatus.FollowerStatus> peers = new ArrayList<>(followers.size());
         for (FollowerProgress p : followers) {
             peers.add(new RaftStatus.FollowerStatus(
-                    p.nodeId, p.matchIndex, p.nextIndex, p.mode.toString(), p.lastContactMs));
+                    p.nodeId, p.matchIndex, p.nextIndex, p.mode.toString(), p.lastContactMs, p.transferOffset));
         }
         return List.copyOf(peers);
     }

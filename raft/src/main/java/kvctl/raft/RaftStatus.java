@@ -57,6 +57,8 @@ public record RaftStatus(
      * The leader's view of one follower's replication progress.
      *
      * @param lastContactMs the time of the follower's last reply, on the {@code nowMs} clock
+     * @param snapshotOffset the number of bytes that the follower has received of a snapshot in progress
      */
-    public record FollowerStatus(int nodeId, long matchIndex, long nextIndex, String mode, long lastContactMs) {}
+    public record FollowerStatus(
+            int nodeId, long matchIndex, long nextIndex, String mode, long lastContactMs, long snapshotOffset) {}
 }

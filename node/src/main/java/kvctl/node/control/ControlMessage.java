@@ -1,8 +1,10 @@
 package kvctl.node.control;
 
 import java.util.List;
+import java.util.Map;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.kv.command.ShardChunk;
+import kvctl.protocol.Hello;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
@@ -79,10 +81,19 @@ public sealed interface ControlMessage {
     record FreeSpaceReport(DiskSpaceTracker.Level level) implements ControlMessage {}
 
     /** A message of automatic placement. It must not be sent to a node whose release cannot decode it. */
-    sealed interface OfPlacement extends ControlMessage {}
+    sealed interface OfPlacement extends ControlMessage {
+        /** Returns the first protocol version that has this message. */
+        default int minVersion() {
+            return this instanceof PlacementPoll
+                            || this instanceof PlacementReport
+                            || this instanceof LeadershipTransferRequest
+                    ? Hello.PLACEMENT_VERSION
+                    : Hello.PLACEMENT_DETAILS_VERSION;
+        }
+    }
 
     /**
-     * Requests a {@link PlacementReport}. The controller's leader sends it to every node.
+     * Requests a {@link PlacementReport}. Only a controller of protocol version 11 sends it on its own.
      *
      * @param pollMs the time on the sender's clock, which the report repeats
      * @param slowNodeIds the nodes that have a slow disk
@@ -110,7 +121,7 @@ public sealed interface ControlMessage {
      * A group that the sender of a {@link PlacementReport} leads.
      *
      * @param isPinned whether a user has chosen this leader
-     * @param bytes an estimate of the size of the group's keys and values
+     * @param bytes an estimate of the size of the group's rows
      * @param responsiveIds the followers that have responded recently
      * @param candidateIds those of them that vote, have nearly all entries and have enough space
      */
@@ -122,6 +133,44 @@ public sealed interface ControlMessage {
             List<Integer> voterIds,
             List<Integer> responsiveIds,
             List<Integer> candidateIds) {}
+
+    /**
+     * Requests a {@link DetailedReport}. The controller's leader sends it to every node.
+     *
+     * @param needsLinks whether the node should measure its links
+     * @param attempts the state of the nodes' backoff, which the controller's next leader takes over, by node id
+     */
+    record DetailedPoll(PlacementPoll poll, boolean needsLinks, Map<Integer, Integer> attempts)
+            implements OfPlacement {}
+
+    /**
+     * Describes a node in response to a {@link DetailedPoll}.
+     *
+     * @param isEmptied whether the node has had replicas, and all of them have been assigned to other nodes
+     * @param learners the new replicas of the groups that the node leads
+     */
+    record DetailedReport(PlacementReport report, boolean isEmptied, Links links, List<LearnerProgress> learners)
+            implements OfPlacement {}
+
+    /**
+     * The results of a node's {@linkplain Ping pings}.
+     *
+     * @param isMeasured whether enough pings have been sent to judge the links
+     * @param heardIds the nodes that have answered any recent ping
+     * @param reliableIds the nodes that have answered all of them within the election timeout
+     */
+    record Links(boolean isMeasured, List<Integer> heardIds, List<Integer> reliableIds) {
+        public static final Links UNMEASURED = new Links(false, List.of(), List.of());
+    }
+
+    /** How much of a group's data a new replica has received. */
+    record LearnerProgress(int groupId, int nodeId, long matchIndex, long snapshotOffset, boolean isCaughtUp) {}
+
+    /** Measures a link. The reply repeats the sender's round and time. */
+    record Ping(long round, long sentMs, boolean isReply) implements OfPlacement {}
+
+    /** Carries a message through a third node, between two nodes whose own link does not work. It is never nested. */
+    record Relayed(int fromNodeId, int toNodeId, OfPlacement message) implements OfPlacement {}
 
     /** Asks the node that leads a group in the given term to transfer its leadership. */
     record LeadershipTransferRequest(int groupId, long term, int toNodeId) implements OfPlacement {}

@@ -1,7 +1,5 @@
 package kvctl.node.control;
 
-import java.util.ArrayList;
-import java.util.List;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.BytesReader;
@@ -24,10 +22,7 @@ public final class ControlMessageCodec {
     private static final int ROOM_LEFT = 7;
     private static final int MAP_AND_MEMBERSHIP = 8;
     private static final int PLACED = 9;
-    private static final int LOST = 10;
-    private static final int PLACEMENT_POLL = 11;
-    private static final int PLACEMENT_REPORT = 12;
-    private static final int LEADERSHIP_TRANSFER = 13;
+    private static final int LOST = 10; // PlacementMessageCodec continues with 11.
 
     private ControlMessageCodec() {}
 
@@ -78,46 +73,8 @@ public final class ControlMessageCodec {
             out.u8(ROOM_LEFT);
             out.varint(diskReport.level().ordinal());
         } else {
-            writePlacementMessage(out, (ControlMessage.OfPlacement) message);
+            PlacementMessageCodec.write(out, (ControlMessage.OfPlacement) message);
         }
-    }
-
-    private static void writePlacementMessage(BytesWriter out, ControlMessage.OfPlacement message) {
-        if (message instanceof ControlMessage.PlacementPoll poll) {
-            out.u8(PLACEMENT_POLL);
-            out.u64(poll.pollMs());
-            writeIds(out, poll.slowNodeIds());
-            out.bool(poll.needsProbes());
-        } else if (message instanceof ControlMessage.PlacementReport report) {
-            out.u8(PLACEMENT_REPORT);
-            out.u64(report.pollMs());
-            out.varint(report.uptimeMs());
-            out.varint(report.syncMs());
-            out.varint(report.spareBytes());
-            writeIds(out, report.readyGroupIds());
-            out.varint(report.ledGroups().size());
-            report.ledGroups().forEach(group -> writeLedGroup(out, group));
-        } else if (message instanceof ControlMessage.LeadershipTransferRequest request) {
-            out.u8(LEADERSHIP_TRANSFER);
-            out.varint(request.groupId());
-            out.varint(request.term());
-            out.varint(request.toNodeId());
-        }
-    }
-
-    private static void writeLedGroup(BytesWriter out, ControlMessage.LedGroup group) {
-        out.varint(group.groupId());
-        out.varint(group.term());
-        out.bool(group.isPinned());
-        out.varint(group.bytes());
-        writeIds(out, group.voterIds());
-        writeIds(out, group.responsiveIds());
-        writeIds(out, group.candidateIds());
-    }
-
-    private static void writeIds(BytesWriter out, List<Integer> ids) {
-        out.varint(ids.size());
-        ids.forEach(out::varint);
     }
 
     /**
@@ -163,18 +120,7 @@ public final class ControlMessageCodec {
             case ROOM_LEFT ->
                 new ControlMessage.FreeSpaceReport(
                         DiskSpaceTracker.Level.values()[in.varint(DiskSpaceTracker.Level.values().length - 1)]);
-            case PLACEMENT_POLL -> new ControlMessage.PlacementPoll(in.u64(), readIds(in), in.bool());
-            case PLACEMENT_REPORT ->
-                new ControlMessage.PlacementReport(
-                        in.u64(),
-                        in.varint(),
-                        in.varint(Integer.MAX_VALUE),
-                        in.varint(),
-                        readIds(in),
-                        readLedGroups(in));
-            case LEADERSHIP_TRANSFER ->
-                new ControlMessage.LeadershipTransferRequest(readId(in), in.varint(), readId(in));
-            default -> throw new ProtocolException("unknown control message type: " + kind);
+            default -> PlacementMessageCodec.read(kind, in);
         };
     }
 
@@ -185,23 +131,6 @@ public final class ControlMessageCodec {
             throw new ProtocolException("the desired membership is empty");
         }
         return update;
-    }
-
-    private static List<ControlMessage.LedGroup> readLedGroups(BytesReader in) throws ProtocolException {
-        List<ControlMessage.LedGroup> groups = new ArrayList<>();
-        for (int remaining = in.count(7); remaining > 0; remaining--) {
-            groups.add(new ControlMessage.LedGroup(
-                    readId(in), in.varint(), in.bool(), in.varint(), readIds(in), readIds(in), readIds(in)));
-        }
-        return groups;
-    }
-
-    private static List<Integer> readIds(BytesReader in) throws ProtocolException {
-        List<Integer> ids = new ArrayList<>();
-        for (int remaining = in.count(1); remaining > 0; remaining--) {
-            ids.add(readId(in));
-        }
-        return ids;
     }
 
     private static int readShardId(BytesReader in) throws ProtocolException {

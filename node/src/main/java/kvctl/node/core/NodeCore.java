@@ -21,6 +21,7 @@ import kvctl.node.migration.MigrationLimits;
 import kvctl.node.migration.ShardMigrator;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeSight;
+import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.Message;
@@ -178,7 +179,8 @@ public final class NodeCore {
                 mapCache::desiredMembership,
                 dependencies.transport());
         this.leaders = new LeaderTracker(self, raft, watermarks, mapCache::shardMap);
-        this.reporter = new NodeStatusReporter(dependencies, raft, replicaManager, migrator, leaders);
+        this.reporter =
+                new NodeStatusReporter(dependencies, raft, replicaManager, migrator, leaders, this::placementTasks);
         this.views = new ShardSnapshotRegistry(dependencies.random(), storage);
         LocalGroups groups = new LocalGroups(raft, replicaManager, leaders, reporter, mapCache::shardMap);
         this.router = new RequestRouter(groups, views);
@@ -510,6 +512,11 @@ public final class NodeCore {
     /** Returns the nodes with a slow disk, as last announced by the controller's leader. */
     public List<Integer> slowNodeIds() {
         return leaders.slowNodeIds();
+    }
+
+    /** Returns what automatic placement is doing or waiting for. Only the controller's leader knows that. */
+    public List<PlacementTask> placementTasks() {
+        return placement.tasks();
     }
 
     /** Rejects a request that was never started because the node is shutting down. */

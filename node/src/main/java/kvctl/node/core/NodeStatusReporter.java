@@ -3,6 +3,7 @@ package kvctl.node.core;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
@@ -12,6 +13,7 @@ import kvctl.protocol.EntryText;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
@@ -32,18 +34,21 @@ final class NodeStatusReporter {
     private final ReplicaManager replicaManager;
     private final ShardMigrator migrator;
     private final LeaderTracker leaders;
+    private final Supplier<List<PlacementTask>> placementTasks;
 
     NodeStatusReporter(
             NodeCore.Dependencies dependencies,
             MultiRaft raft,
             ReplicaManager replicaManager,
             ShardMigrator migrator,
-            LeaderTracker leaders) {
+            LeaderTracker leaders,
+            Supplier<List<PlacementTask>> placementTasks) {
         this.dependencies = dependencies;
         this.raft = raft;
         this.replicaManager = replicaManager;
         this.migrator = migrator;
         this.leaders = leaders;
+        this.placementTasks = placementTasks;
     }
 
     /**
@@ -82,7 +87,8 @@ final class NodeStatusReporter {
                 replicas,
                 process.faults(),
                 leaders.slowNodeIds().contains(replicaManager.localNode().id()),
-                raft.groupIds().stream().filter(leaders::isPinned).toList());
+                raft.groupIds().stream().filter(leaders::isPinned).toList(),
+                placementTasks.get());
     }
 
     /**

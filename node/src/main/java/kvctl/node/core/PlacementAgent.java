@@ -6,15 +6,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.control.ControlMessageSender;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
 import kvctl.node.kv.KvStateMachine;
-import kvctl.node.kv.ShardState;
+import kvctl.node.placement.LinkMonitor;
 import kvctl.node.placement.PlacementManager;
 import kvctl.protocol.Change;
 import kvctl.protocol.Hello;
+import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.CompletionCallback;
@@ -29,12 +31,15 @@ import org.jspecify.annotations.Nullable;
  * leadership transfers. While this node leads the controller, it also runs the {@link PlacementManager}. Only the
  * node's event loop thread uses this class.
  */
-final class PlacementAgent implements PlacementManager.Actions {
+final class PlacementAgent implements PlacementManager.Host {
     /** The reported time per sync is the median of this many syncs, so that a single stall does not count. */
     private static final int SYNC_SAMPLES = 5;
 
     /** New replicas leave at least one in this many bytes of the node's space free. */
     private static final int RESERVE_DIVISOR = 5;
+
+    /** The space that is counted for a key or a session in addition to its bytes. It dominates for small rows. */
+    private static final int ROW_OVERHEAD_BYTES = 64;
 
     private final int nodeId;
     private final MultiRaft raft;
@@ -42,11 +47,13 @@ final class PlacementAgent implements PlacementManager.Actions {
     private final LeaderTracker leaders;
     private final Storage storage;
     private final ControlMessageSender sender;
+    private final LinkMonitor links;
     private final long startMs;
     private final ArrayDeque<Integer> syncTimesMs = new ArrayDeque<>();
     private long intervalMs = PlacementManager.POLL_INTERVAL_MS;
     private Consumer<String> log = message -> {};
     private @Nullable PlacementManager manager;
+    private Map<Integer, Integer> attempts = Map.of();
     private long lastSyncMs;
     private boolean isProbeDue;
     private long nowMs;
@@ -64,6 +71,7 @@ final class PlacementAgent implements PlacementManager.Actions {
         this.leaders = groups.leaders();
         this.storage = dependencies.storage();
         this.sender = dependencies.transport();
+        this.links = new LinkMonitor(sender, replicas.localNode().settings().electionMs());
         this.startMs = nowMs;
         this.lastSyncMs = nowMs;
         this.nextProgressCheckMs = nowMs;
@@ -82,16 +90,23 @@ final class PlacementAgent implements PlacementManager.Actions {
     /** Runs the manager if that is due. Must be called before Raft collects the iteration's output. */
     void tick(ShardMap map, long newNowMs) {
         nowMs = newNowMs;
-        if (intervalMs == 0 || !raft.isLeaderWithNoopApplied(ShardMap.CONTROLLER)) {
+        // A node of an older release would not respond to the polls, and so would seem to be silent.
+        if (intervalMs == 0
+                || !raft.isLeaderWithNoopApplied(ShardMap.CONTROLLER)
+                || sender.findOutdatedNode(Hello.PLACEMENT_DETAILS_VERSION, true) != null) {
             manager = null;
             return;
         } else if (manager == null) {
             manager = new PlacementManager(
-                    intervalMs, replicas.clusterServiceSettings().replaceAfterMs(), leaders.slowNodeIds(), this);
+                    intervalMs,
+                    replicas.clusterServiceSettings().replaceAfterMs(),
+                    leaders.slowNodeIds(),
+                    attempts,
+                    this);
         }
         if (nowMs >= manager.nextTickMs()) {
-            boolean mayAct = sender.findOutdatedNode(Hello.PLACEMENT_VERSION, true) == null;
-            manager.tick(map, replicas.controllerStateMachine().desiredMembership(), mayAct, nowMs);
+
+            manager.tick(map, replicas.controllerStateMachine().desiredMembership(), nowMs);
         }
     }
 
@@ -99,23 +114,34 @@ final class PlacementAgent implements PlacementManager.Actions {
         return manager == null ? Long.MAX_VALUE : manager.nextTickMs();
     }
 
+    List<PlacementTask> tasks() {
+        return manager == null ? List.of() : manager.tasks();
+    }
+
     @Override
-    public void send(int toNodeId, ControlMessage message) {
+    public int nodeId() {
+        return nodeId;
+    }
+
+    @Override
+    public void send(int toNodeId, ControlMessage.OfPlacement message) {
         if (toNodeId == nodeId) {
-            handleMessage(nodeId, (ControlMessage.OfPlacement) message, nowMs);
+            handleMessage(nodeId, message, nowMs);
         } else {
             sender.send(toNodeId, message);
         }
     }
 
     @Override
-    public void propose(Change change, long expectedNumber) {
+    public boolean propose(Change change, long expectedNumber) {
         // The number serves as the request id, because at most one change can follow a configuration.
         Request.Reconfigure request = new Request.Reconfigure(0, expectedNumber, expectedNumber, false, change);
         long lastIndex = raft.replicaStatus(ShardMap.CONTROLLER).lastLogIndex();
-        if (lastIndex == replicas.controllerStateMachine().lastApplied()) {
+        boolean isIdle = lastIndex == replicas.controllerStateMachine().lastApplied();
+        if (isIdle) {
             raft.propose(ShardMap.CONTROLLER, Controller.encodeReconfigure(request), CompletionCallback.IGNORE);
         }
+        return isIdle;
     }
 
     @Override
@@ -127,14 +153,33 @@ final class PlacementAgent implements PlacementManager.Actions {
 
     void handleMessage(int from, ControlMessage.OfPlacement message, long newNowMs) {
         nowMs = newNowMs;
+        if (!(message instanceof ControlMessage.Relayed relayed)) {
+            handle(from, message, response -> send(from, response));
+        } else if (relayed.toNodeId() != nodeId) {
+            send(relayed.toNodeId(), relayed);
+        } else {
+            int originId = relayed.fromNodeId();
+            handle(originId, relayed.message(), response -> {
+                send(from, new ControlMessage.Relayed(nodeId, originId, response));
+                // This node also misses the shard maps that the controller's leader broadcasts.
+                sender.send(
+                        from,
+                        new ControlMessage.ShardMapRequest(leaders.shardMap().revision()));
+            });
+        }
+    }
+
+    private void handle(int from, ControlMessage.OfPlacement message, Consumer<ControlMessage.OfPlacement> respond) {
         if (message instanceof ControlMessage.PlacementPoll poll) {
-            leaders.setSlowNodeIds(poll.slowNodeIds());
-            isProbeDue |= poll.needsProbes() && nowMs - lastSyncMs >= intervalMs / 2;
-            send(from, buildReport(poll.pollMs()));
+            respond.accept(answer(poll));
+        } else if (message instanceof ControlMessage.DetailedPoll poll) {
+            respond.accept(answer(poll));
         } else if (message instanceof ControlMessage.LeadershipTransferRequest request) {
             transferLeadership(request);
-        } else if (manager != null) {
-            manager.onReport(from, (ControlMessage.PlacementReport) message, nowMs);
+        } else if (message instanceof ControlMessage.Ping ping) {
+            links.onPing(from, ping, nowMs);
+        } else if (message instanceof ControlMessage.DetailedReport report && manager != null) {
+            manager.onReport(from, report, nowMs);
         }
     }
 
@@ -164,14 +209,32 @@ final class PlacementAgent implements PlacementManager.Actions {
         return status.members().voters().stream().map(Members.Member::nodeId).toList();
     }
 
-    private ControlMessage.PlacementReport buildReport(long pollMs) {
+    private ControlMessage.DetailedReport answer(ControlMessage.DetailedPoll poll) {
+        attempts = poll.attempts();
+        List<Integer> peerIds = leaders.shardMap().nodes().stream()
+                .map(ShardMap.Node::nodeId)
+                .filter(id -> id != nodeId)
+                .toList();
+        return new ControlMessage.DetailedReport(
+                answer(poll.poll()),
+                replicas.isEmptied(leaders.shardMap()),
+                poll.needsLinks() ? links.measure(peerIds, intervalMs, nowMs) : ControlMessage.Links.UNMEASURED,
+                raft.groupIds().stream()
+                        .filter(leaders::isLeader)
+                        .flatMap(this::describeLearners)
+                        .toList());
+    }
+
+    private ControlMessage.PlacementReport answer(ControlMessage.PlacementPoll poll) {
+        leaders.setSlowNodeIds(poll.slowNodeIds());
+        isProbeDue |= poll.needsProbes() && nowMs - lastSyncMs >= intervalMs / 2;
         if (nowMs >= nextProgressCheckMs) {
             nextProgressCheckMs = nowMs + intervalMs / 2;
             checkProgress();
         }
         List<Integer> times = syncTimesMs.stream().sorted().toList();
         return new ControlMessage.PlacementReport(
-                pollMs,
+                poll.pollMs(),
                 Math.max(0, nowMs - startMs),
                 times.isEmpty() ? 0 : times.get(times.size() / 2),
                 spareBytes(),
@@ -215,8 +278,9 @@ final class PlacementAgent implements PlacementManager.Actions {
         long bytes = machine == null
                 ? 0
                 : machine.shardStates().stream()
-                        .mapToLong(ShardState::estimatedBytes)
-                        .sum();
+                                .mapToLong(shard -> shard.estimatedBytes() + ROW_OVERHEAD_BYTES * shard.estimatedKeys())
+                                .sum()
+                        + ROW_OVERHEAD_BYTES * machine.sessionCount();
         return new ControlMessage.LedGroup(
                 groupId,
                 status.currentTerm(),
@@ -228,6 +292,18 @@ final class PlacementAgent implements PlacementManager.Actions {
                         .map(RaftStatus.FollowerStatus::nodeId)
                         .toList(),
                 findCandidateIds(status));
+    }
+
+    private Stream<ControlMessage.LearnerProgress> describeLearners(int groupId) {
+        RaftStatus status = raft.replicaStatus(groupId);
+        return status.peers().stream()
+                .filter(peer -> !status.members().hasVoterOnNode(peer.nodeId()))
+                .map(peer -> new ControlMessage.LearnerProgress(
+                        groupId,
+                        peer.nodeId(),
+                        peer.matchIndex(),
+                        peer.snapshotOffset(),
+                        peer.matchIndex() >= status.commitIndex()));
     }
 
     // --- Disk measurements ---

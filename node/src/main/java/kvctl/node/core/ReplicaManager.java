@@ -231,6 +231,12 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         machines.values().forEach(machine -> machine.limitCaches(limits.groupCacheBytes() / machines.size()));
     }
 
+    /** Returns whether this node has had replicas, and the map assigns it none. */
+    boolean isEmptied(ShardMap map) {
+        return map.groups().stream().noneMatch(group -> group.nodeIds().contains(self.id()))
+                && (!raft.groupIds().isEmpty() || storage.nodeMetadata().get(DELETION_KEY) != null);
+    }
+
     /** Returns the identity of this node's replica in the group's Raft membership. */
     private Member localMember(int groupId) {
         return new Member(self.id(), storage.replicaId(groupId));

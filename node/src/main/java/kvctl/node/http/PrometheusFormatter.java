@@ -19,6 +19,7 @@ import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MemoryUsage;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.NodeStatus.Replica;
+import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
@@ -126,6 +127,10 @@ final class PrometheusFormatter {
                     "kvctl_disk_slow",
                     "1 while the node's disk is much slower than those of its peers.",
                     s -> s.status.hasSlowDisk()),
+            flag(
+                    "kvctl_repair_overdue",
+                    "1 on the controller's leader while a replica should be replaced or copied, and is not.",
+                    s -> s.status.placementTasks().stream().anyMatch(PlacementTask::isOverdue)),
             gauge(
                     "kvctl_last_backup_timestamp_seconds",
                     "Completion time of the last backup; 0 if the node knows of none.",

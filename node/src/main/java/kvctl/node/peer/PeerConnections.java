@@ -177,7 +177,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     @Override
     public void send(int to, ControlMessage controlMessage) {
         PeerLink link = findLink(to);
-        int version = controlMessage instanceof ControlMessage.OfPlacement ? Hello.PLACEMENT_VERSION : 0;
+        int version = controlMessage instanceof ControlMessage.OfPlacement message ? message.minVersion() : 0;
         if (link != null && link.protocolVersion >= version) {
             link.bufferMessage(controlMessage);
         }

@@ -4,20 +4,25 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import kvctl.node.control.ControlMessage;
+import kvctl.node.control.ControlMessage.DetailedPoll;
+import kvctl.node.control.ControlMessage.DetailedReport;
 import kvctl.node.control.ControlMessage.PlacementReport;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.placement.LeaderPlanner.Transfer;
 import kvctl.node.placement.NodeReports.Leader;
+import kvctl.node.placement.ReplacementPlanner.Decision;
 import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.Change;
+import kvctl.protocol.PlacementTask;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Polls all nodes and starts automatic actions, one at a time. It first moves leaders away from slow disks. Unless the
- * cluster is changing, it then replaces the replicas of silent nodes, and finally balances the leaders. An instance
- * exists while its node leads the controller, and only that node's event loop uses it.
+ * Polls all nodes and starts automatic actions. It replaces the replicas of silent nodes, moves leaders away from slow
+ * disks and, unless the cluster is changing, balances the leaders. An instance exists while its node leads the
+ * controller, and only that node's event loop uses it.
  */
 public final class PlacementManager {
     /** The interval between polls on a real node. All other times in this package are multiples of the interval. */
@@ -28,16 +33,18 @@ public final class PlacementManager {
 
     private static final int TRANSFER_TIMEOUT_INTERVALS = 5;
 
-    /** After a failed transfer, its target is left alone for this many times as long as a node that has started. */
-    private static final int FAILED_TRANSFER_BACKOFF = 3;
+    /** The manager's node. */
+    public interface Host {
+        int nodeId();
 
-    /** The effects of the manager's decisions. */
-    public interface Actions {
         /** Sends a message to a node, which may be this one. */
-        void send(int nodeId, ControlMessage message);
+        void send(int nodeId, ControlMessage.OfPlacement message);
 
-        /** Proposes a change to the controller, on the condition that the latest configuration has the number. */
-        void propose(Change change, long expectedNumber);
+        /**
+         * Proposes a change to the controller, on the condition that the latest configuration has the number. Returns
+         * false if an earlier proposal is still pending.
+         */
+        boolean propose(Change change, long expectedNumber);
 
         void log(String message);
     }
@@ -46,26 +53,39 @@ public final class PlacementManager {
 
     private final long intervalMs;
     private final int replaceAfterMs;
-    private final Actions actions;
+    private final Host host;
+    private final NodeBackoff backoff;
     private final NodeReports reports;
     private final SlowDiskDetector disks;
+    private final CopyTracker copies;
     private @Nullable PendingTransfer pending;
-    private String lastReplacementReason = "";
+    private List<PlacementTask> repairTasks = List.of();
+    private @Nullable PlacementTask balancingTask;
+    private boolean needsLinks;
+
+    /** The last time at which the leaders were balanced, or a transfer began. */
+    private long balancedAtMs;
+
     private long nextPollMs = Long.MIN_VALUE;
     private long nextTickMs = Long.MIN_VALUE;
+    private long nowMs;
 
     /**
      * Creates the manager for a new leader of the controller.
      *
      * @param replaceAfterMs the setting {@code replace_after}; see {@link kvctl.node.topology.Topology.Service}
      * @param slowNodeIds the nodes with a slow disk, according to the previous leader
+     * @param attempts the {@link DetailedPoll#attempts} of the previous leader
      */
-    public PlacementManager(long intervalMs, int replaceAfterMs, List<Integer> slowNodeIds, Actions actions) {
+    public PlacementManager(
+            long intervalMs, int replaceAfterMs, List<Integer> slowNodeIds, Map<Integer, Integer> attempts, Host host) {
         this.intervalMs = intervalMs;
         this.replaceAfterMs = replaceAfterMs == Integer.MAX_VALUE ? 0 : replaceAfterMs;
-        this.actions = actions;
-        this.reports = new NodeReports(intervalMs);
+        this.host = host;
+        this.backoff = new NodeBackoff(intervalMs, attempts);
+        this.reports = new NodeReports(intervalMs, backoff);
         this.disks = new SlowDiskDetector(slowNodeIds);
+        this.copies = new CopyTracker(intervalMs);
     }
 
     /** Returns the time at which {@link #tick} must be called next. */
@@ -73,48 +93,132 @@ public final class PlacementManager {
         return nextTickMs;
     }
 
-    public void onReport(int nodeId, PlacementReport report, long nowMs) {
-        reports.record(nodeId, report, pending == null ? -1 : pending.transfer().groupId(), nowMs);
+    /** Returns what the manager is doing or waiting for. */
+    public List<PlacementTask> tasks() {
+        List<PlacementTask> tasks = new ArrayList<>(repairTasks);
+        if (balancingTask != null) {
+            tasks.add(balancingTask);
+        }
+        return tasks;
     }
 
-    /**
-     * Polls the nodes if that is due, and starts the next action.
-     *
-     * @param mayAct false while a node of an older release is connected, because such a node sends no reports
-     */
-    public void tick(ShardMap map, DesiredMembership membership, boolean mayAct, long nowMs) {
+    public void onReport(int nodeId, DetailedReport report, long receivedMs) {
+        reports.record(nodeId, report, pending == null ? -1 : pending.transfer().groupId(), receivedMs);
+    }
+
+    /** Polls the nodes if that is due, and starts the next actions. */
+    public void tick(ShardMap map, DesiredMembership membership, long newNowMs) {
+        nowMs = newNowMs;
         reports.update(map, nowMs);
         if (nowMs >= nextPollMs) {
+            Map<Integer, Leader> leaders = reports.leaders(map);
             nextPollMs = nowMs + intervalMs;
-            disks.update(map, reports, actions::log);
-            map.nodes().forEach(node -> poll(node.nodeId(), nowMs));
+            disks.update(map, reports, host::log);
+            disks.slowNodeIds().forEach(id -> backoff.recordFailure(id, nowMs));
+            copies.update(map, membership, reports, nowMs);
+            repairGroups(map, membership, leaders);
+            Transfer wanted = planBalancing(
+                    map,
+                    leaders,
+                    leader -> leader.group().candidateIds().stream()
+                            .filter(id -> !disks.isSlow(id))
+                            .toList());
+            balancedAtMs = wanted == null ? nowMs : balancedAtMs;
+            balancingTask = wanted == null ? null : explainWait(map, wanted);
+            // The traffic of pings grows with the square of the nodes, so they are sent only if a decision is near.
+            needsLinks = wanted != null || !repairTasks.isEmpty() || disks.needsProbes(reports) || mayNeedRelay(map);
+            map.nodes().forEach(node -> poll(node.nodeId()));
         }
         if (pending != null) {
-            checkPendingTransfer(map, nowMs);
+            checkPendingTransfer(map);
         }
-        if (pending == null && mayAct) {
-            startNextAction(map, membership, nowMs);
+        if (pending == null) {
+            startNextTransfer(map, reports.leaders(map));
         }
         nextTickMs =
                 pending == null ? nextPollMs : Math.min(nextPollMs, nowMs + intervalMs / TRANSFER_POLLS_PER_INTERVAL);
     }
 
-    private void poll(int nodeId, long nowMs) {
-        actions.send(nodeId, new ControlMessage.PlacementPoll(nowMs, disks.slowNodeIds(), disks.needsProbes(reports)));
+    /** Returns whether a member whose reports matter may be reachable only through another node. */
+    private boolean mayNeedRelay(ShardMap map) {
+        return (replaceAfterMs != 0 || !FailureDomains.isOnOneHost(map.nodes()))
+                && map.groups().stream()
+                        .flatMap(group -> group.nodeIds().stream())
+                        .distinct()
+                        .anyMatch(id -> !reports.isResponsive(id) || reports.findRelay(host.nodeId(), id) != 0);
     }
 
-    private void checkPendingTransfer(ShardMap map, long nowMs) {
+    private void poll(int nodeId) {
+        ControlMessage.PlacementPoll poll =
+                new ControlMessage.PlacementPoll(nowMs, disks.slowNodeIds(), disks.needsProbes(reports));
+        send(nodeId, new DetailedPoll(poll, needsLinks, backoff.attempts()));
+    }
+
+    private void send(int nodeId, ControlMessage.OfPlacement message) {
+        host.send(nodeId, message);
+        int relayId = reports.findRelay(host.nodeId(), nodeId);
+        if (relayId != 0) {
+            host.send(relayId, new ControlMessage.Relayed(host.nodeId(), nodeId, message));
+        }
+    }
+
+    // --- Replicas ---
+
+    private void repairGroups(ShardMap map, DesiredMembership membership, Map<Integer, Leader> leaders) {
+        ReplacementPlanner planner = new ReplacementPlanner(map, membership, reports, copies, replaceAfterMs);
+        List<PlacementTask> tasks = new ArrayList<>();
+        for (ShardMap.Group group : map.groups()) {
+            Decision decision = planner.decide(group, leaders.get(group.groupId()));
+            if (decision != null) {
+                PlacementTask task = decision.task();
+                tasks.add(task);
+                boolean isNew = repairTasks.stream()
+                        .noneMatch(old ->
+                                old.groupId() == task.groupId() && old.reason().equals(task.reason()));
+                if (task.isOverdue() && isNew && !task.reason().isEmpty()) {
+                    host.log(group.name() + " is " + task.activity() + ", because " + task.reason());
+                }
+                takeStep(map, group, leaders.get(group.groupId()), decision.step());
+            }
+        }
+        repairTasks = tasks;
+    }
+
+    private void takeStep(ShardMap map, ShardMap.Group group, Leader leader, ReplacementPlanner.@Nullable Step step) {
+        if (step instanceof ReplacementPlanner.Replace replace && place(map, group, replace.nodeIds())) {
+            copies.track(leader, replace.targetId());
+            backoff.recordAction(replace.targetId());
+            backoff.recordFailure(replace.replacedId(), nowMs);
+            host.log("the replica of " + group.name() + " on " + map.nodeName(replace.replacedId()) + " moves to "
+                    + map.nodeName(replace.targetId()));
+        } else if (step instanceof ReplacementPlanner.Undo undo && place(map, group, undo.nodeIds())) {
+            copies.recordUndo(group.groupId());
+            backoff.recordFailure(undo.targetId(), nowMs);
+            host.log("the copy of " + group.name() + " to " + map.nodeName(undo.targetId())
+                    + " is abandoned, because it makes no progress");
+        } else if (step instanceof ReplacementPlanner.HandOver handOver && pending == null) {
+            startTransfer(map, leader, handOver.transfer(), "so that a lost replica can be replaced");
+        }
+    }
+
+    private boolean place(ShardMap map, ShardMap.Group group, List<Integer> nodeIds) {
+        return host.propose(new Change.Place(List.of(new Change.Placed(group.name(), nodeIds))), map.number());
+    }
+
+    // --- Leaders ---
+
+    private void checkPendingTransfer(ShardMap map) {
         Transfer transfer = pending.transfer();
         if (leads(transfer.toNodeId(), transfer.groupId()) && !leads(transfer.fromNodeId(), transfer.groupId())) {
             pending = null;
         } else if (nowMs >= pending.deadlineMs()) {
             pending = null;
-            reports.unsettle(transfer.toNodeId(), FAILED_TRANSFER_BACKOFF);
-            actions.log(map.nodeName(transfer.toNodeId()) + " has not taken over from "
+            backoff.recordFailure(transfer.toNodeId(), nowMs);
+            host.log(map.nodeName(transfer.toNodeId()) + " has not taken over from "
                     + map.nodeName(transfer.fromNodeId()) + " in time");
         } else {
-            poll(transfer.fromNodeId(), nowMs);
-            poll(transfer.toNodeId(), nowMs);
+            poll(transfer.fromNodeId());
+            poll(transfer.toNodeId());
         }
     }
 
@@ -123,26 +227,36 @@ public final class PlacementManager {
         return report != null && report.ledGroups().stream().anyMatch(group -> group.groupId() == groupId);
     }
 
-    private void startNextAction(ShardMap map, DesiredMembership membership, long nowMs) {
-        Map<Integer, Leader> leaders = reports.leaders();
-        leaders.keySet().removeIf(groupId -> map.group(groupId) == null);
-        boolean isOnOneHost = FailureDomains.isOnOneHost(map.nodes());
-        Transfer transfer = planHandover(leaders, isOnOneHost);
+    private void startNextTransfer(ShardMap map, Map<Integer, Leader> leaders) {
+        Transfer transfer = planHandover(leaders, FailureDomains.isOnOneHost(map.nodes()));
         String reason = "because its disk is slow";
-        if (transfer == null && !isChanging(map, membership, leaders) && !replaceReplica(map) && !isOnOneHost) {
-            transfer = LeaderPlanner.nextTransfer(toLeaderships(leaders));
+        if (transfer == null && !isChanging(map)) {
+            transfer = planBalancing(
+                    map,
+                    leaders,
+                    leader -> reports.isSettled(leader.nodeId()) ? reports.findSuccessors(leader) : List.of());
             reason = "to balance the leaders";
         }
         if (transfer != null) {
-            pending = new PendingTransfer(transfer, nowMs + TRANSFER_TIMEOUT_INTERVALS * intervalMs);
-            actions.log(map.nodeName(transfer.fromNodeId()) + " hands "
-                    + map.group(transfer.groupId()).name() + " over to " + map.nodeName(transfer.toNodeId()) + " "
-                    + reason);
-            long term = leaders.get(transfer.groupId()).group().term();
-            actions.send(
-                    transfer.fromNodeId(),
-                    new ControlMessage.LeadershipTransferRequest(transfer.groupId(), term, transfer.toNodeId()));
+            startTransfer(map, leaders.get(transfer.groupId()), transfer, reason);
         }
+    }
+
+    private boolean isChanging(ShardMap map) {
+        return map.moves() > 0 || !copies.busyTargetIds().isEmpty();
+    }
+
+    private void startTransfer(ShardMap map, Leader leader, Transfer transfer, String reason) {
+        pending = new PendingTransfer(transfer, nowMs + TRANSFER_TIMEOUT_INTERVALS * intervalMs);
+        balancedAtMs = nowMs;
+        backoff.recordAction(transfer.toNodeId());
+        host.log(map.nodeName(transfer.fromNodeId()) + " hands "
+                + map.group(transfer.groupId()).name() + " over to " + map.nodeName(transfer.toNodeId()) + " "
+                + reason);
+        send(
+                transfer.fromNodeId(),
+                new ControlMessage.LeadershipTransferRequest(
+                        transfer.groupId(), leader.group().term(), transfer.toNodeId()));
     }
 
     /** Returns a transfer away from a slow disk, or null. The controller comes last, because this manager ends then. */
@@ -153,7 +267,7 @@ public final class PlacementManager {
         Transfer transfer = null;
         for (Leader leader : leaders.values()) {
             int targetId = disks.isSlow(leader.nodeId())
-                    ? findCandidates(leader).stream().min(preference).orElse(0)
+                    ? reports.findSuccessors(leader).stream().min(preference).orElse(0)
                     : 0;
             if (targetId != 0 && (transfer == null || transfer.groupId() == ShardMap.CONTROLLER)) {
                 transfer = new Transfer(leader.group().groupId(), leader.nodeId(), targetId);
@@ -162,62 +276,37 @@ public final class PlacementManager {
         return transfer;
     }
 
-    /** Returns the followers that could take over a group at once. */
-    private List<Integer> findCandidates(Leader leader) {
-        return leader.group().candidateIds().stream()
-                .filter(id -> reports.isSettled(id) && !disks.isSlow(id))
-                .filter(id -> reports.currentReport(id)
-                        .readyGroupIds()
-                        .contains(leader.group().groupId()))
-                .toList();
-    }
-
-    private List<LeaderPlanner.Leadership> toLeaderships(Map<Integer, Leader> leaders) {
+    private static @Nullable Transfer planBalancing(
+            ShardMap map, Map<Integer, Leader> leaders, Function<Leader, List<Integer>> successorsOf) {
+        if (FailureDomains.isOnOneHost(map.nodes())) {
+            return null;
+        }
         List<LeaderPlanner.Leadership> leaderships = new ArrayList<>();
         leaders.forEach((groupId, leader) -> {
-            boolean mayMove = !leader.group().isPinned() && reports.isSettled(leader.nodeId());
             if (groupId != ShardMap.CONTROLLER) {
                 leaderships.add(new LeaderPlanner.Leadership(
-                        groupId, leader.nodeId(), mayMove ? findCandidates(leader) : List.of()));
+                        groupId, leader.nodeId(), leader.group().isPinned() ? List.of() : successorsOf.apply(leader)));
             }
         });
-        return leaderships;
+        return LeaderPlanner.nextTransfer(leaderships);
     }
 
-    /**
-     * Returns whether shards or replicas are moving. A membership change that cannot progress does not count, because a
-     * node that is lost or full would otherwise block all actions, including the one that repairs the group.
-     */
-    private boolean isChanging(ShardMap map, DesiredMembership membership, Map<Integer, Leader> leaders) {
-        return map.moves() > 0
-                || map.groups().stream()
-                        .filter(group -> !membership.assignmentOf(group).isComplete())
-                        .anyMatch(group -> canProgress(group, leaders.get(group.groupId())));
-    }
-
-    private boolean canProgress(ShardMap.Group group, @Nullable Leader leader) {
-        return leader != null
-                && group.nodeIds().stream().filter(reports::isResponsive).count() >= group.majority()
-                && group.nodeIds().stream()
-                        .filter(id -> !leader.group().voterIds().contains(id))
-                        .allMatch(id -> reports.isResponsive(id)
-                                && reports.currentReport(id).spareBytes() > 0);
-    }
-
-    /** Proposes the next replacement, and returns false if there is none. */
-    private boolean replaceReplica(ShardMap map) {
-        if (replaceAfterMs == 0) {
-            return false;
+    /** Says why a transfer that would even out the leaders does not start. Returns null during the usual wait. */
+    private @Nullable PlacementTask explainWait(ShardMap map, Transfer wanted) {
+        if (nowMs - balancedAtMs < 3 * NodeReports.SETTLE_INTERVALS * intervalMs / 2) {
+            return null;
         }
-        ReplacementPlanner.Decision decision =
-                new ReplacementPlanner(map, reports, disks::isSlow).decide(replaceAfterMs);
-        if (!decision.reason().isEmpty() && !decision.reason().equals(lastReplacementReason)) {
-            actions.log(decision.reason());
+        String target = map.nodeName(wanted.toNodeId());
+        int lostId = reports.findLostPeer(wanted.fromNodeId(), wanted.toNodeId());
+        String reason = "";
+        if (isChanging(map)) {
+            reason = "shards or replicas are moving";
+        } else if (!reports.isEligible(wanted.toNodeId())) {
+            reason = target + " has not been stable for long enough";
+        } else if (lostId != 0 && reports.hasMeasuredLinks(wanted.toNodeId())) {
+            reason = target + " has no reliable link to " + map.nodeName(lostId);
         }
-        lastReplacementReason = decision.reason();
-        if (decision.change() != null) {
-            actions.propose(decision.change(), map.number());
-        }
-        return decision.change() != null;
+        return new PlacementTask(
+                wanted.groupId(), "waiting to move its leadership to " + target, reason, nowMs - balancedAtMs, false);
     }
 }

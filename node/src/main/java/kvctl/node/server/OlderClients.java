@@ -1,5 +1,6 @@
 package kvctl.node.server;
 
+import java.util.List;
 import kvctl.protocol.Hello;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
@@ -13,13 +14,13 @@ final class OlderClients {
     static Response adapt(Request request, Response response, int version) {
         if (response instanceof Response.MapReply reply) {
             return new Response.MapReply(ShardMapCodec.adaptToVersion(reply.map(), version));
-        } else if (response instanceof Response.StatusReply reply && version < Hello.PLACEMENT_VERSION) {
-            return new Response.StatusReply(withoutPlacement(reply.status()));
+        } else if (response instanceof Response.StatusReply reply && version < Hello.PLACEMENT_DETAILS_VERSION) {
+            return new Response.StatusReply(withoutTasks(reply.status(), version >= Hello.PLACEMENT_VERSION));
         }
         return version < Hello.KEEPS_TIME ? withoutTtls(request, response) : response;
     }
 
-    private static NodeStatus withoutPlacement(NodeStatus status) {
+    private static NodeStatus withoutTasks(NodeStatus status, boolean knowsPlacement) {
         return new NodeStatus(
                 status.nodeId(),
                 status.name(),
@@ -30,7 +31,9 @@ final class OlderClients {
                 status.rssBytes(),
                 status.store(),
                 status.replicas(),
-                status.faults());
+                status.faults(),
+                knowsPlacement && status.hasSlowDisk(),
+                knowsPlacement ? status.pinnedGroupIds() : List.of());
     }
 
     private static Response withoutTtls(Request request, Response original) {

@@ -3,6 +3,7 @@ package kvctl.node.sim;
 import java.nio.charset.StandardCharsets;
 import java.util.Set;
 import java.util.TreeSet;
+import kvctl.node.sim.LastingFault.Kind;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 
@@ -17,7 +18,7 @@ final class AvailabilityProbe {
     private static final int DISK_WAITS_PER_TRANSFER = 14;
 
     /**
-     * The time for which the fault that precedes the probe may still delay writes: a leader keeps entries for a lost
+     * The time for which a fault that has begun or ended may still delay writes: a leader keeps entries for a lost
      * follower until its maximum election timeout has passed. No automatic action starts that early.
      */
     private static final int GRACE_MS = 5 * ClusterRunParameters.ELECTION_TIMEOUT_MS / 2;
@@ -26,16 +27,18 @@ final class AvailabilityProbe {
 
     private final SimKvCluster cluster;
     private final SimKvCluster.Client client;
-    private final long limitUs;
-    private final long checkFromUs;
+    private final LastingFaultInjector faults;
+    private final int flushStepMs;
+    private int syncMs;
+
     private boolean isStopped;
 
-    /** Starts to write, and allows for disks that need the given time for each operation. */
-    AvailabilityProbe(SimKvCluster cluster, int diskWaitMs) {
+    /** Starts to write, and allows for disks that need the given time for each step of a flush. */
+    AvailabilityProbe(SimKvCluster cluster, LastingFaultInjector faults, int flushStepMs) {
         this.cluster = cluster;
-        this.checkFromUs = cluster.simulation().nowUs() + 1000L * GRACE_MS;
+        this.faults = faults;
+        this.flushStepMs = flushStepMs;
         this.client = cluster.newClient();
-        this.limitUs = 1000L * (ClusterRunParameters.ELECTION_TIMEOUT_MS + DISK_WAITS_PER_TRANSFER * diskWaitMs);
         ShardMap map = cluster.shardMap();
         Set<Integer> groupIds = new TreeSet<>();
         for (int i = 0; i < MAX_KEY_TRIALS; i++) {
@@ -57,16 +60,28 @@ final class AvailabilityProbe {
             // The check runs as an event of its own, because the future would swallow its exception.
             cluster.simulation().schedule(PAUSE_MS * 1000L, () -> {
                 RuleViolationException.throwUnless(
-                        !wasAvailable || failure == null && tookUs <= limitUs,
+                        !wasAvailable || !isUndisturbedSince(startUs) || failure == null && tookUs <= limitUs(),
                         ClusterRule.HARMLESS_PLACEMENT,
-                        "a write to %s, which was available, %s after %d ms; %s",
+                        "a write to %s, which was available, %s after %d ms; faults %s; %s",
                         groupName,
                         failure == null ? "succeeded only" : "failed",
                         tookUs / 1000,
+                        faults.all(),
                         cluster);
-                write(groupName, key, failure == null && cluster.simulation().nowUs() >= checkFromUs);
+                write(groupName, key, failure == null && isUndisturbedSince(startUs));
             });
         });
+    }
+
+    /** Returns whether only an action can have delayed a write. A majority may depend on a lossy or slow link. */
+    private boolean isUndisturbedSince(long startUs) {
+        return startUs >= faults.lastChangeUs() + 1000L * GRACE_MS
+                && !faults.hasAny(Kind.LOSSY_LINK, Kind.DELAYED_LINK);
+    }
+
+    private long limitUs() {
+        syncMs = faults.hasAny(Kind.SLOW_DISK, Kind.ALL_DISKS_SLOW) ? LastingFaultInjector.SLOW_SYNC_MS : syncMs;
+        return 1000L * (ClusterRunParameters.ELECTION_TIMEOUT_MS + DISK_WAITS_PER_TRANSFER * (flushStepMs + syncMs));
     }
 
     void stop() {

@@ -134,13 +134,13 @@ public record ClusterRunParameters(
         return topology(shards, nodes, snapshotEntries, 16 << 20, groupEntries, onOneMachine);
     }
 
-    /** Returns the initial topology with the nodes in two to five random zones, and with {@code replace_after}. */
-    Topology topologyWithZones(RandomGenerator random) {
+    /** Returns the initial topology with {@code replace_after}, and optionally with two to five random zones. */
+    Topology topologyWithReplacement(boolean hasZones, RandomGenerator random) {
         Topology plain = topology();
         int zoneCount = 2 + random.nextInt(4);
         List<Topology.Node> nodeEntries = new ArrayList<>();
         for (Topology.Node node : plain.nodes()) {
-            Topology.Settings settings = node.settings().withZone("z" + random.nextInt(zoneCount));
+            Topology.Settings settings = node.settings().withZone(hasZones ? "z" + random.nextInt(zoneCount) : "");
             nodeEntries.add(new Topology.Node(node.id(), node.name(), node.host(), node.port(), settings));
         }
         return new Topology(

@@ -33,6 +33,9 @@ public final class ClusterSimulationRun {
 
     private static final int REPORT_TRACE_ROWS = 120;
 
+    /** Without zones, one in this many seeds has automatic placement. The others leave leaders where faults put them. */
+    private static final int SEEDS_PER_PLACEMENT_RUN = 3;
+
     private final RunOptions options;
     private final Simulation simulation;
     private final ClusterRunParameters swarm;
@@ -51,7 +54,7 @@ public final class ClusterSimulationRun {
     /** The client that fills the session tables. Null unless they are small, and in a run with transactions. */
     private final @Nullable SimSessionWorkload sessions;
 
-    /** Null in a run without zones, in which nothing moves automatically. */
+    /** Null in a run in which nothing moves automatically. */
     private final @Nullable PlacementChecker placement;
 
     private final ClusterFaultInjector chaos;
@@ -110,10 +113,13 @@ public final class ClusterSimulationRun {
         SimLimits limits = SimLimits.generate(
                 simulation.newRandom("limits"), simulation.newRandom("age"), swarm.migrationLimits());
         boolean hasZones = options.size().hasZones();
-        Topology topology = hasZones ? swarm.topologyWithZones(simulation.newRandom("zones")) : swarm.topology();
+        boolean hasPlacement = hasZones || simulation.newRandom("automatic").nextInt(SEEDS_PER_PLACEMENT_RUN) == 0;
+        Topology topology = hasPlacement
+                ? swarm.topologyWithReplacement(hasZones, simulation.newRandom("zones"))
+                : swarm.topology();
         this.cluster = new SimKvCluster(
                 simulation, topology.withPlacement(options.size().placement()), limits, true);
-        this.placement = hasZones ? new PlacementChecker(cluster, limits) : null;
+        this.placement = hasPlacement ? new PlacementChecker(cluster, limits) : null;
         cluster.withClientTimeout(swarm.patienceMs());
         this.load = new SimWorkload(cluster, swarm.load())
                 .withDirectReads(swarm.faults().areLeasesSafe())
@@ -159,6 +165,9 @@ public final class ClusterSimulationRun {
         SeedResult outcome = run.run(0);
         coverage.addRun(run.cluster.coverageTracker());
         coverage.addBranches(run.reachedBranches);
+        if (run.placement != null) {
+            run.placement.injectedFaults().forEach(coverage::addLastingFault);
+        }
         return outcome.violation() == null ? outcome : runWithTrace(options, REPORT_TRACE_ROWS);
     }
 
@@ -211,9 +220,7 @@ public final class ClusterSimulationRun {
             counts.add(new SeedResult.Counter("unknown", load.unknownOutcomeCount()));
         }
         counts.add(new SeedResult.Counter("faults", chaos.faultCount()));
-        if (placement != null) {
-            counts.add(new SeedResult.Counter("automatic decisions", placement.actionCount()));
-        }
+        counts.add(new SeedResult.Counter("automatic decisions", placement == null ? 0 : placement.decisionCount()));
         counts.addAll(
                 txnWorkload == null
                         ? List.of(new SeedResult.Counter("direct reads", load.directReadCount()))
@@ -234,9 +241,7 @@ public final class ClusterSimulationRun {
         if (txnWorkload == null) {
             load.start();
             bursts.start();
-            if (placement == null) {
-                chaos.startLeaderFaults(load);
-            }
+            chaos.startLeaderFaults(load);
         } else {
             chaos.startClockJumps();
             txnWorkload.start(

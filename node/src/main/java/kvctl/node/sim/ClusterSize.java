@@ -9,7 +9,7 @@ import kvctl.protocol.Placement;
  * @param groups initial number of groups, from {@value #MIN_GROUPS} to {@value #MAX_GROUPS}; groups join and leave
  *     during the run
  * @param placement the strategy that assigns shards to groups, which the seed never chooses
- * @param hasZones whether the nodes have zones, and leaders and replicas move automatically
+ * @param hasZones whether the nodes have zones, which turns automatic placement on in every seed
  */
 public record ClusterSize(int nodes, int groups, Placement placement, boolean hasZones) {
     /** The smallest number of nodes. Each group needs three replicas. */

@@ -1,6 +1,7 @@
 package kvctl.node.sim;
 
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import kvctl.sim.Fault;
@@ -65,7 +66,18 @@ public final class FaultCoverage {
 
     private final long[][] runsByPair = new long[Operation.values().length][Fault.Kind.values().length];
     private final long[] runsByBranch = new long[CodeProbe.values().length];
+    private final Set<Object> lastingFaults = new HashSet<>();
     private long runs;
+
+    void addLastingFault(LastingFault fault) {
+        lastingFaults.add(fault.kind());
+        lastingFaults.add(fault.onset());
+    }
+
+    /** Returns the kinds and the onsets of the lasting faults that the runs have had. */
+    Set<Object> lastingFaults() {
+        return lastingFaults;
+    }
 
     void addRun(FaultCoverageTracker run) {
         runs++;

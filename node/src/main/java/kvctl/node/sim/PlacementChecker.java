@@ -1,22 +1,23 @@
 package kvctl.node.sim;
 
-import java.util.ArrayList;
+import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.random.RandomGenerator;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import kvctl.node.control.DiskSpaceTracker;
-import kvctl.node.topology.FailureDomains;
+import kvctl.node.sim.PlacementOracle.Service;
 import kvctl.protocol.ShardMap;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Checks automatic placement at the end of a run. Among random faults, an outage cannot be attributed to an automatic
- * action. This class therefore injects one lasting fault into the healed cluster, and waits for the expected response
- * while an {@link AvailabilityProbe} writes to every group. It then removes the fault, after which the cluster must
- * become balanced and stay idle.
+ * action. This class therefore injects lasting faults into the healed cluster, and checks that no action does harm, that
+ * repairs finish, and that a recurring fault soon causes no more actions. It then removes the faults, after which the
+ * cluster must become balanced and stay idle.
  */
 final class PlacementChecker {
     static final int POLL_INTERVAL_MS = 50;
@@ -25,38 +26,58 @@ final class PlacementChecker {
     /** This exceeds the time for which a node is left alone after it has started. */
     private static final int QUIET_MS = 16 * POLL_INTERVAL_MS;
 
+    /** The time within which the controller must know of a fault, and within which an action must show its effect. */
+    private static final int REACTION_MS = 7 * POLL_INTERVAL_MS;
+
     private static final int TIMEOUT_MS = 20_000;
-    private static final int SLOW_SYNC_MS = 55;
+    private static final int MAX_RECURRENCES = 10;
+    private static final int IDLE_RECURRENCES = 2;
+    private static final Pattern TRANSFER = Pattern.compile("n(\\d+) hands (\\w+) over to n(\\d+)");
+
+    /** An action whose effect has not been judged yet, with the service of its group before it. */
+    private record Action(int groupId, long startUs, Service before) {}
 
     private final SimKvCluster cluster;
     private final RandomGenerator random;
     private final int flushStepMs;
-    private final Set<Integer> lostIds = new TreeSet<>();
-    private final Set<Integer> slowIds = new TreeSet<>();
-    private int fullId;
+    private final LastingFaultInjector faults;
+    private final PlacementOracle oracle;
+    private final ArrayDeque<Action> unjudged = new ArrayDeque<>();
+    private final Map<Integer, Long> lastActionUsByGroup = new TreeMap<>();
+    private final Set<Integer> everSilentIds = new TreeSet<>();
+    private List<LastingFault> injected = List.of();
+    private boolean hasStarted;
+    private ShardMap lastMap;
+    private long decisionCount;
     private long actionCount;
     private long lastActionMs;
-    private String lastAction = "";
+    private String lastDecision = "";
 
     /** Turns automatic placement on. Must be called before the nodes start. */
     PlacementChecker(SimKvCluster cluster, SimLimits limits) {
         this.flushStepMs = limits.flushStepMs();
         this.cluster = cluster;
         this.random = cluster.simulation().newRandom("placement");
-        cluster.enableAutomaticPlacement(POLL_INTERVAL_MS, message -> {
-            actionCount++;
-            lastActionMs = nowMs();
-            lastAction = message;
-            cluster.simulation().trace().addComment(cluster.simulation().nowUs(), () -> message);
-        });
+        this.faults = new LastingFaultInjector(cluster, random);
+        this.oracle = new PlacementOracle(cluster, faults);
+        cluster.enableAutomaticPlacement(POLL_INTERVAL_MS, this::onDecision);
     }
 
-    long actionCount() {
-        return actionCount;
+    long decisionCount() {
+        return decisionCount;
+    }
+
+    /** Returns the lasting faults of a run that has finished. */
+    List<LastingFault> injectedFaults() {
+        return injected;
+    }
+
+    private long nowUs() {
+        return cluster.simulation().nowUs();
     }
 
     private long nowMs() {
-        return cluster.simulation().nowUs() / 1000;
+        return nowUs() / 1000;
     }
 
     /**
@@ -68,180 +89,163 @@ final class PlacementChecker {
         cluster.servers().forEach(server -> server.disk().cancelPendingFailures());
         cluster.runFor(hadFullDisks ? DiskSpaceTracker.REPORT_TTL_MS : 0);
         cluster.withClientTimeout(TIMEOUT_MS);
+        lastMap = cluster.shardMap();
         awaitExpectedPlacement();
         ShardMap before = cluster.shardMap();
         int pinnedId = before.dataGroups().get(0).groupId();
-        int pinnedLeaderId = cluster.leaderId(pinnedId);
         cluster.await(cluster.newClient().kv().admin().transferLeadershipAsync(pinnedId, 0), TIMEOUT_MS);
 
-        boolean hasSlowDisks = injectLastingFault();
-        AvailabilityProbe probe = new AvailabilityProbe(cluster, flushStepMs + (hasSlowDisks ? SLOW_SYNC_MS : 0));
+        hasStarted = true;
+        faults.start();
+        AvailabilityProbe probe = new AvailabilityProbe(cluster, faults, flushStepMs);
+        if (faults.all().stream().anyMatch(fault -> fault.onset() == LastingFault.Onset.RECURRING)) {
+            repeatFaultUntilIdle();
+        }
         awaitExpectedPlacement();
-        checkReplacements(before);
-        boolean mayMove =
-                slowIds.contains(pinnedLeaderId) || losesLeaderOrMajority(before.group(pinnedId), pinnedLeaderId);
-        check(mayMove || cluster.leaderId(pinnedId) == pinnedLeaderId, "a pinned leader has moved");
+        before.groups().forEach(this::checkReplacements);
 
-        cluster.startAllNodes();
-        cluster.servers().forEach(server -> server.setMinSyncMs(0));
-        cluster.servers().forEach(server -> server.disk().setFreeBytes(Long.MAX_VALUE));
-        lostIds.clear();
-        slowIds.clear();
-        fullId = 0;
+        injected = List.copyOf(faults.all());
+        faults.removeAll();
         awaitExpectedPlacement();
         probe.stop();
         long count = actionCount;
-        cluster.runFor(3 * QUIET_MS);
-        check(actionCount == count && findProblem() == null, "the balanced cluster has acted again");
+        runFor(3 * QUIET_MS);
+        checkSettled(actionCount == count && oracle.findProblem() == null, "the balanced cluster has acted again");
     }
 
-    /** Loses a node or a failure domain, or slows one or all disks down. Returns whether any disk is slow. */
-    private boolean injectLastingFault() {
-        int nodeId = 1 + random.nextInt(cluster.nodeIds().size());
-        int kind = random.nextInt(6);
-        ShardMap.Group written = cluster.shardMap().owner(0); // An idle disk is not measured.
-        if (kind == 0 || kind == 1 && written.nodeIds().size() == 1) {
-            cluster.servers().forEach(server -> server.setMinSyncMs(SLOW_SYNC_MS));
-        } else if (kind == 1) {
-            slowIds.add(written.nodeIds().get(nodeId % written.nodeIds().size()));
-            slowIds.forEach(id -> cluster.server(id).setMinSyncMs(SLOW_SYNC_MS));
-        } else {
-            lostIds.addAll(kind == 2 ? domains().nodeIdsIn(domains().domainOf(nodeId)) : List.of(nodeId));
-            lostIds.forEach(cluster::crashNode);
+    private void repeatFaultUntilIdle() {
+        int activeMs = POLL_INTERVAL_MS * (random.nextBoolean() ? 9 : 20);
+        int inactiveMs = POLL_INTERVAL_MS * (random.nextBoolean() ? 18 : 30);
+        for (int cycle = 1, idleCycles = 0; idleCycles < IDLE_RECURRENCES; cycle++) {
+            checkSettled(cycle <= MAX_RECURRENCES, "a recurring fault keeps causing actions");
+            long count = actionCount;
+            faults.setRecurringFaultActive(true);
+            runFor(activeMs);
+            faults.setRecurringFaultActive(false);
+            runFor(inactiveMs);
+            idleCycles = actionCount == count ? idleCycles + 1 : 0;
         }
-        if (kind == 3) {
-            fullId = 1 + nodeId % cluster.nodeIds().size();
-            cluster.server(fullId).disk().setFreeBytes(2 * DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES);
-        }
-        return kind <= 1;
     }
 
     private void awaitExpectedPlacement() {
         long startMs = nowMs();
         String problem;
         do {
-            cluster.runFor(POLL_INTERVAL_MS);
-            problem = nowMs() - Math.max(startMs, lastActionMs) < QUIET_MS ? "the cluster keeps acting" : findProblem();
-            check(problem == null || nowMs() - startMs < TIMEOUT_MS, problem);
+            runFor(POLL_INTERVAL_MS);
+            boolean isActing = nowMs() - Math.max(startMs, lastActionMs) < QUIET_MS;
+            problem = isActing ? "the cluster keeps acting" : oracle.findProblem();
+            checkSettled(problem == null || nowMs() - startMs < TIMEOUT_MS, problem);
         } while (problem != null);
     }
 
-    private void check(boolean condition, String problem) {
-        RuleViolationException.throwUnless(
-                condition,
-                ClusterRule.SETTLED_PLACEMENT,
-                "%s; lost %s, slow %s, the last action was '%s'; %s",
-                problem,
-                lostIds,
-                slowIds,
-                lastAction,
-                cluster);
-    }
-
-    private FailureDomains domains() {
-        return FailureDomains.of(cluster.shardMap().nodes());
-    }
-
-    private boolean hasMajority(ShardMap.Group group) {
-        return group.nodeIds().stream().filter(id -> !lostIds.contains(id)).count() >= group.majority();
-    }
-
-    private boolean losesLeaderOrMajority(ShardMap.Group group, int leaderId) {
-        return lostIds.contains(leaderId) || !hasMajority(group);
-    }
-
-    private boolean mayReplace(ShardMap map) {
-        long silent = lostIds.stream()
-                .filter(id ->
-                        map.groups().stream().anyMatch(group -> group.nodeIds().contains(id)))
-                .count();
-        return 2 * silent <= map.nodes().size() - lostIds.size();
-    }
-
-    /** Returns the number of ordered pairs of members that share a failure domain. */
-    private int crowding(List<Integer> memberIds) {
-        FailureDomains domains = domains();
-        return memberIds.stream()
-                .mapToInt(id -> domains.countInDomainOf(id, memberIds))
-                .sum();
-    }
-
-    private void checkReplacements(ShardMap before) {
-        for (ShardMap.Group old : before.groups()) {
-            List<Integer> now = cluster.shardMap().group(old.groupId()).nodeIds();
-            boolean isAllowed = mayReplace(before)
-                    && now.size() == old.nodeIds().size()
-                    && crowding(now) <= crowding(old.nodeIds())
-                    && old.nodeIds().stream().allMatch(id -> now.contains(id) || lostIds.contains(id))
-                    && (old.nodeIds().contains(fullId) || !now.contains(fullId));
-            RuleViolationException.throwUnless(
-                    isAllowed || now.equals(old.nodeIds()),
-                    ClusterRule.HARMLESS_PLACEMENT,
-                    "%s moved from %s to %s while %s were lost",
-                    old.name(),
-                    old.nodeIds(),
-                    now,
-                    lostIds);
-        }
-    }
-
-    /** Returns what automatic placement has still to do, or null if there is nothing. */
-    private @Nullable String findProblem() {
-        ShardMap map = cluster.shardMap();
-        if (!hasMajority(map.group(ShardMap.CONTROLLER))) {
-            return null;
-        }
-        for (ShardMap.Group group :
-                map.groups().stream().filter(this::hasMajority).toList()) {
-            int leaderId = cluster.leaderId(group.groupId());
-            if (leaderId == 0 || slowIds.contains(leaderId) && group.nodeIds().size() > 1) {
-                return group.name() + " has no leader, or a slow one";
-            } else if (!cluster.server(leaderId).core().slowNodeIds().equals(List.copyOf(slowIds))) {
-                return "the wrong nodes count as slow";
-            } else if (mayReplace(map) && canReplaceLostReplica(group)) {
-                return "a replica of " + group.name() + " is not replaced";
+    private void runFor(int ms) {
+        for (int elapsedMs = 0; elapsedMs < ms; elapsedMs += POLL_INTERVAL_MS) {
+            cluster.nodeIds().stream()
+                    .filter(id -> faults.linkedTo(id).size() <= 1)
+                    .forEach(everSilentIds::add);
+            if (cluster.runUntil(() -> cluster.shardMap().number() != lastMap.number(), POLL_INTERVAL_MS)) {
+                onReplicasPlaced();
             }
+            faults.tick();
+            judgeActions();
         }
-        return FailureDomains.isOnOneHost(map.nodes()) || areLeadersBalanced(map) ? null : "the leaders are uneven";
     }
 
-    private boolean canReplaceLostReplica(ShardMap.Group group) {
-        for (int lostId : group.nodeIds().stream().filter(lostIds::contains).toList()) {
-            for (int id : cluster.nodeIds()) {
-                List<Integer> members = new ArrayList<>(group.nodeIds());
-                members.set(members.indexOf(lostId), id);
-                if (id != fullId
-                        && !lostIds.contains(id)
-                        && !group.nodeIds().contains(id)
-                        && crowding(members) <= crowding(group.nodeIds())) {
-                    return true;
+    // --- The actions ---
+
+    private void onDecision(String message) {
+        decisionCount++;
+        lastDecision = message;
+        cluster.simulation().trace().addComment(nowUs(), () -> message);
+        Matcher transfer = TRANSFER.matcher(message);
+        if (lastMap != null && transfer.lookingAt()) {
+            int leaderId = Integer.parseInt(transfer.group(1));
+            int groupId = lastMap.group(transfer.group(2)).groupId();
+            SimServer leader = cluster.server(leaderId);
+            checkHarmless(
+                    !hasStarted
+                            || !leader.isUp()
+                            || !leader.core().isLeadershipPinned(groupId)
+                            || message.contains("slow"),
+                    "a pinned leader has moved");
+            onAction(groupId, leaderId, Integer.parseInt(transfer.group(3)));
+        }
+    }
+
+    private void onReplicasPlaced() {
+        for (ShardMap.Group group : cluster.shardMap().groups()) {
+            for (int id : group.nodeIds()) {
+                if (!lastMap.group(group.groupId()).nodeIds().contains(id)) {
+                    checkHarmless(
+                            !areFaultsKnown() || oracle.mayReplace(lastMap) || everSilentIds.contains(id),
+                            "a replica has moved while many nodes are silent");
+                    onAction(group.groupId(), cluster.leaderId(group.groupId()), id);
                 }
             }
         }
-        return false;
+        lastMap = cluster.shardMap();
     }
 
-    /** Returns whether no chain of transfers leads from any node to one that leads at least two groups fewer. */
-    private boolean areLeadersBalanced(ShardMap map) {
-        Map<Integer, Integer> counts = new TreeMap<>();
-        Map<Integer, Set<Integer>> reachable = new TreeMap<>();
-        cluster.nodeIds().forEach(id -> reachable.put(id, new TreeSet<>()));
-        for (ShardMap.Group group :
-                map.dataGroups().stream().filter(this::hasMajority).toList()) {
-            int leaderId = cluster.leaderId(group.groupId());
-            counts.merge(leaderId, 1, Integer::sum);
-            if (!cluster.server(leaderId).core().isLeadershipPinned(group.groupId())) {
-                group.nodeIds().stream()
-                        .filter(id -> !lostIds.contains(id) && !slowIds.contains(id))
-                        .forEach(reachable.get(leaderId)::add);
-            }
+    private boolean areFaultsKnown() {
+        return hasStarted && nowUs() - faults.lastChangeUs() >= 1000L * REACTION_MS;
+    }
+
+    private void onAction(int groupId, int leaderId, int targetId) {
+        actionCount++;
+        lastActionMs = nowMs();
+        lastActionUsByGroup.put(groupId, nowUs());
+        if (areFaultsKnown() && oracle.canCommit(lastMap.group(groupId))) {
+            unjudged.add(new Action(groupId, nowUs(), oracle.serviceOf(groupId)));
         }
-        for (int via : cluster.nodeIds()) {
-            List<Integer> next = List.copyOf(reachable.get(via));
-            reachable.values().stream().filter(ids -> ids.contains(via)).forEach(ids -> ids.addAll(next));
+        // The caller may be in the middle of an iteration of the node that the fault will hit.
+        cluster.simulation().schedule(0, () -> faults.onAction(leaderId, targetId));
+    }
+
+    /** Compares each group's service before and after an action, unless the faults have changed in between. */
+    private void judgeActions() {
+        unjudged.removeIf(action -> action.startUs() <= faults.lastChangeUs());
+        while (!unjudged.isEmpty()
+                && nowUs() - lastActionUsByGroup.get(unjudged.peek().groupId()) >= 2000L * REACTION_MS) {
+            Action action = unjudged.remove();
+            Service after = oracle.serviceOf(action.groupId());
+            checkHarmless(
+                    after.isAtLeast(action.before()),
+                    "an action has reduced the service of "
+                            + lastMap.group(action.groupId()).name() + " from " + action.before() + " to " + after);
         }
-        return counts.keySet().stream()
-                .allMatch(from -> reachable.get(from).stream()
-                        .allMatch(to -> counts.get(from) - counts.getOrDefault(to, 0) <= 1));
+        for (int id : cluster.nodeIds()) {
+            checkHarmless(faults.remainingSpareBytes(id) >= 0, "new replicas have used a node's reserve of space");
+        }
+    }
+
+    private void checkReplacements(ShardMap.Group old) {
+        List<Integer> now = oracle.voterIds(old.groupId());
+        checkHarmless(
+                now.isEmpty()
+                        || now.size() == old.nodeIds().size()
+                                && oracle.crowding(now) <= oracle.crowding(old.nodeIds())
+                                && old.nodeIds().stream()
+                                        .allMatch(id -> now.contains(id) || everSilentIds.contains(id)),
+                old.name() + " has moved from " + old.nodeIds() + " to " + now);
+    }
+
+    private void checkSettled(boolean condition, String problem) {
+        check(condition, ClusterRule.SETTLED_PLACEMENT, problem);
+    }
+
+    private void checkHarmless(boolean condition, String problem) {
+        check(condition, ClusterRule.HARMLESS_PLACEMENT, problem);
+    }
+
+    private void check(boolean condition, ClusterRule rule, String problem) {
+        RuleViolationException.throwUnless(
+                condition,
+                rule,
+                "%s; faults %s, removed %s, the last decision was '%s'; %s",
+                problem,
+                faults.all(),
+                injected,
+                lastDecision,
+                cluster);
     }
 }

@@ -668,7 +668,7 @@ components:
     NodeStatus:
       type: object
       required: [nodeId, name, zone, pid, uptimeMs, incarnation, dataBytes, rssBytes, store, replicas, faults,
-        hasSlowDisk, pinnedGroupIds]
+        hasSlowDisk, pinnedGroupIds, placementTasks]
       properties:
         nodeId: { type: integer }
         name: { type: string }
@@ -686,6 +686,19 @@ components:
           type: array
           items: { type: integer }
           description: The groups that this node leads because a user chose it.
+        placementTasks:
+          type: array
+          items: { $ref: '#/components/schemas/PlacementTask' }
+          description: What automatic placement is doing or waiting for. Empty unless this node leads the controller.
+    PlacementTask:
+      type: object
+      required: [groupId, activity, reason, durationMs, isOverdue]
+      properties:
+        groupId: { type: integer }
+        activity: { type: string, description: 'A text for people.' }
+        reason: { type: string, description: 'Why the group waits, or an empty string.' }
+        durationMs: { type: integer, format: int64 }
+        isOverdue: { type: boolean, description: 'Whether a replica should be moving, and is not.' }
     StoreStatus:
       type: object
       required: [lasts, bytes, livePercent, cleanedBytes, freeBytes, littleBytes]

@@ -76,6 +76,15 @@ class PeerCodecTest {
                         List.of(new ControlMessage.LedGroup(
                                 2, 7, true, 99, List.of(1, 2, 3), List.of(1, 2), List.of(1)))),
                 new ControlMessage.LeadershipTransferRequest(2, 7, 1),
+                new ControlMessage.DetailedPoll(
+                        new ControlMessage.PlacementPoll(5, List.of(), false), true, Map.of(3, 2)),
+                new ControlMessage.DetailedReport(
+                        new ControlMessage.PlacementReport(5, 9, 0, 1, List.of(), List.of()),
+                        true,
+                        new ControlMessage.Links(true, List.of(1, 3), List.of(3)),
+                        List.of(new ControlMessage.LearnerProgress(2, 4, 17, MAX_LONG, false))),
+                new ControlMessage.Ping(7, -5, true),
+                new ControlMessage.Relayed(1, 3, new ControlMessage.LeadershipTransferRequest(2, 7, 1)),
                 new ControlMessage.FreeSpaceReport(DiskSpaceTracker.Level.LITTLE));
     }
 

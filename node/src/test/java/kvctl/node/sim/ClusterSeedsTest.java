@@ -69,13 +69,18 @@ class ClusterSeedsTest {
     @Test
     void M13_M14_automaticPlacementDoesNoHarmAndSettles() {
         ClusterSize zones = new ClusterSize(0, 0, Placement.BALANCED, true);
+        FaultCoverage coverage = new FaultCoverage();
         List<SeedResult> outcomes = SeedRange.fromProperties(System.getProperties(), Rounds.QUICK ? 12 : SEEDS)
                 .seeds()
-                .mapToObj(seed ->
-                        ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, zones), new FaultCoverage()))
+                .mapToObj(seed -> ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, zones), coverage))
                 .toList();
         assertThat(SeedResults.formatFailures(outcomes)).isEmpty();
         assertThat(outcomes.get(0).formatReport()).contains("kvctl simulate --trace --zones --seed");
+        if (outcomes.size() >= SEEDS) {
+            assertThat(coverage.lastingFaults())
+                    .contains((Object[]) LastingFault.Kind.values())
+                    .contains((Object[]) LastingFault.Onset.values());
+        }
     }
 
     @Test

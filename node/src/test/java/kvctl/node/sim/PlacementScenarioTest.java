@@ -9,10 +9,16 @@ import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import kvctl.client.KvClient;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.placement.PlacementManager;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
+import kvctl.protocol.Fault;
+import kvctl.protocol.PlacementTask;
 import kvctl.protocol.ShardMap;
+import kvctl.sim.LinkFaults;
 import kvctl.sim.Simulation;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -22,6 +28,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Tests automatic placement with the timing of real nodes. */
 class PlacementScenarioTest {
     private static final long MINUTE_MS = 60_000;
+    private static final String REPAIRABLE = "replace_after: 5s\ncontroller: [n1, n2, n4]\n";
 
     private final List<String> log = new ArrayList<>();
     private SimKvCluster cluster;
@@ -123,8 +130,9 @@ class PlacementScenarioTest {
         start("groups: 5\nreplace_after: 5s", 5, id -> "host: db" + id);
         cluster.network().partition(List.of(List.of(1, 2, 3), List.of(4, 5)));
         cluster.runFor(20_000);
-        assertThat(cluster.shardMap().number()).isEqualTo(1);
-        assertThat(log).contains("no replica is replaced while 2 of 5 nodes are silent");
+        assertThat(cluster.shardMap().number()).as("%s", log).isEqualTo(1);
+        assertThat(log)
+                .contains("g2 is waiting to replace n4, because 2 of 5 nodes are silent, which suggests a partition");
 
         cluster.crashNode(5);
         cluster.network().healAll();
@@ -199,6 +207,173 @@ class PlacementScenarioTest {
         SimAdmin.reconfigure(cluster, new Change.Place(List.of(new Change.Placed("g1", List.of(1, 4)))), MINUTE_MS);
 
         await("the replacement", () -> !hasReplicas(4));
+    }
+
+    private void pin(int groupId, int nodeId) {
+        transfer(groupId, nodeId);
+        cluster.await(cluster.newClient().kv().admin().transferLeadershipAsync(groupId, 0), MINUTE_MS);
+    }
+
+    private void cut(int a, int b) {
+        cluster.network().cutLink(a, b);
+        cluster.network().cutLink(b, a);
+    }
+
+    private void awaitVoters(int groupId, String voters) {
+        await(
+                "the voters " + voters,
+                () -> cluster.leaderId(groupId) != 0
+                        && cluster.server(cluster.leaderId(groupId))
+                                .core()
+                                .raftStatus(groupId)
+                                .members()
+                                .toString()
+                                .equals(voters));
+    }
+
+    private List<PlacementTask> tasks() {
+        return cluster.server(cluster.leaderId(ShardMap.CONTROLLER)).core().placementTasks();
+    }
+
+    private void putKeys(int count, int valueBytes) {
+        KvClient client = cluster.newClient().kv();
+        IntStream.range(0, count)
+                .forEach(i -> cluster.await(client.putAsync("k" + i, "v".repeat(valueBytes)), MINUTE_MS));
+    }
+
+    @Test
+    void followersThatCannotReachEachOtherGetNoLeadershipUntilTheyCan() {
+        start("groups: 3", 3, id -> "host: db" + id);
+        IntStream.rangeClosed(0, 3).forEach(groupId -> transfer(groupId, 1));
+        cluster.network().cutLink(2, 3);
+
+        cluster.runFor(30_000);
+        assertThat(countLedBy(1)).isEqualTo(3);
+        assertThat(tasks()).map(PlacementTask::reason).containsExactly("n2 has no reliable link to n3");
+
+        cluster.network().healAll();
+        await("an even spread", this::areLeadersEven);
+    }
+
+    @Test
+    void waitDoublesWithEachStallAndOutlastsAnElectionOfTheController() {
+        start("groups: 3", 3, id -> "host: db" + id);
+        IntStream.rangeClosed(0, 3).forEach(groupId -> transfer(groupId, 1));
+        await("an even spread", this::areLeadersEven);
+        for (long expectedMs : List.of(10_000, 20_000, 40_000)) {
+            cluster.runFor(2_000);
+            cluster.server(3).pause();
+            cluster.runFor(4_000);
+            transfer(ShardMap.CONTROLLER, 3 - cluster.leaderId(ShardMap.CONTROLLER));
+            cluster.server(3).resume();
+            cluster.runFor(1_000);
+
+            assertThat(await("a leadership for n3", () -> countLedBy(3) == 1))
+                    .isBetween(expectedMs - 1_000, expectedMs + 5_000);
+        }
+    }
+
+    @Test
+    void copyToADiskThatFillsIsPlannedAgainAndDelaysNoOtherGroup() {
+        start(
+                REPAIRABLE + "node: {snapshot: {entries: 100}}\ngroups: {g1: [n1, n2, n3], g2: [n2, n3, n4]}",
+                5,
+                id -> "host: db" + id);
+        putKeys(600, 1);
+        cluster.crashNode(3);
+        cluster.await("a replacement", () -> hasReplicas(5), MINUTE_MS);
+        cluster.server(5).disk().setFreeBytes(0);
+
+        awaitVoters(2, "1,2,4");
+        cluster.runFor(7_000);
+        assertThat(tasks())
+                .singleElement()
+                .matches(task -> task.isOverdue() && task.reason().equals("n5 is short of space"));
+        awaitVoters(1, "1,2,4");
+
+        SimAdmin.awaitDesiredMembership(cluster, MINUTE_MS);
+        SimAdmin.reconfigure(cluster, new Change.RemoveNode(3), MINUTE_MS);
+        await("the end of the repair", () -> tasks().isEmpty());
+        assertThat(cluster.server(5).storage().groupIds()).isEmpty();
+    }
+
+    @Test
+    void repairWaitsForSpaceForSmallRowsAndSaysSo() {
+        start(REPAIRABLE + "groups: {g1: [n1, n2, n3]}", 4, id -> "host: db" + id);
+        putKeys(500, 1);
+        cluster.server(4).disk().setFreeBytes(2 * DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES + 40_000);
+        cluster.crashNode(3);
+
+        cluster.runFor(30_000);
+        assertThat(tasks()).singleElement().satisfies(task -> {
+            assertThat(task.reason()).isEqualTo("no suitable node has enough space");
+            assertThat(task.isOverdue()).isTrue();
+            assertThat(task.durationMs()).isBetween(25_000L, 31_000L);
+        });
+
+        cluster.server(4).disk().setFreeBytes(2 * DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES + 100_000);
+        awaitVoters(1, "1,2,4");
+    }
+
+    @Test
+    void leaderThatCannotReachTheOnlyTargetHandsOverForTheRepair() {
+        start(REPAIRABLE + "groups: {g1: [n1, n2, n3]}", 4, id -> "host: db" + id);
+        transfer(ShardMap.CONTROLLER, 4);
+        transfer(1, 1);
+        cut(1, 4);
+        cluster.crashNode(3);
+
+        awaitVoters(1, "1,2,4");
+        assertThat(log).contains("n1 hands g1 over to n2 so that a lost replica can be replaced");
+    }
+
+    @Test
+    void nodeThatOnlyAFollowerReachesIsNotReplaced() {
+        start(REPAIRABLE + "groups: {g1: [n1, n2, n3]}", 4, id -> "host: db" + id);
+        pin(ShardMap.CONTROLLER, 1);
+        pin(1, 1);
+        cut(1, 3);
+
+        cluster.runFor(30_000);
+
+        assertThat(cluster.shardMap().number()).isEqualTo(1);
+    }
+
+    @Test
+    void emptiedNodeIsTheLastChoiceForAReplacement() {
+        start(REPAIRABLE + "groups: {g1: [n1, n2, n3], g2: [n1, n2, n5]}", 5, id -> "host: db" + id);
+        SimAdmin.reconfigure(cluster, new Change.Place(List.of(new Change.Placed("g2", List.of(1, 2, 4)))), MINUTE_MS);
+        SimAdmin.awaitDesiredMembership(cluster, MINUTE_MS);
+        cluster.runFor(10_000);
+
+        cluster.crashNode(3);
+        awaitVoters(1, "1,2,4");
+        cluster.crashNode(4);
+        awaitVoters(1, "1,2,5");
+    }
+
+    @Test
+    void slowCopyThatProgressesIsNotUndone() {
+        start(REPAIRABLE + "node: {snapshot: {entries: 100}}\ngroups: {g1: [n1, n2, n3]}", 4, id -> "host: db" + id);
+        pin(1, 1);
+        putKeys(300, 50_000);
+        cluster.crashNode(3);
+        cluster.await("a replacement", () -> cluster.shardMap().number() == 2, MINUTE_MS);
+        cluster.network().setFaults(1, 4, new LinkFaults(900_000, 1, 0, 0, 0, 0, 0));
+
+        cluster.runFor(40_000);
+
+        assertThat(tasks()).singleElement().matches(task -> !task.isOverdue() && task.durationMs() > 35_000);
+        cluster.network().setFaults(LinkFaults.NONE);
+        awaitVoters(1, "1,2,4");
+        assertThat(cluster.shardMap().number()).isEqualTo(2);
+    }
+
+    @Test
+    void lastingFaultsCoverEveryFaultThatUsersCanInject() {
+        assertThat(Stream.of(LastingFault.Kind.values()).flatMap(kind -> kind.injectedAs.stream()))
+                .contains(Fault.OfLink.class.getPermittedSubclasses())
+                .contains(Fault.OfNode.class.getPermittedSubclasses());
     }
 
     @Test

@@ -14,6 +14,7 @@ import java.util.function.BiConsumer;
 import java.util.function.BinaryOperator;
 import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.Cause;
+import kvctl.cli.core.diagnosis.CauseFinder;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.diagnosis.DomainDiagnosis;
@@ -124,6 +125,7 @@ final class DoctorChecks {
         checks.checkNodes(view, diagnosis);
         checks.checkGroups(view, diagnosis);
         checks.checkFailureDomains(diagnosis);
+        checks.checkPlacementTasks(diagnosis);
         checks.checkIdleNodes(view);
         checks.checkPeerConnections(diagnosis);
         checks.checkFilePermissions();
@@ -385,6 +387,15 @@ final class DoctorChecks {
                     sentence,
                     remedy != null ? remedy : formatSuggestedCommand("status") + " shows which replicas are missing.");
         }
+    }
+
+    private void checkPlacementTasks(Diagnosis diagnosis) {
+        currentCheck = "placement";
+        CauseFinder causes = describe(diagnosis).causeFinder();
+        causes.ofPlacement(true)
+                .forEach(cause ->
+                        addFinding(WARNING, null, cause.fact(), "It continues by itself once that is resolved."));
+        causes.ofPlacement(false).forEach(cause -> addFinding(OK, null, cause.fact(), null));
     }
 
     /** Warns of nodes that store no data. The commands that use them would wait for a node that does not respond. */

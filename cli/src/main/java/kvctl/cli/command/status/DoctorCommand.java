@@ -64,7 +64,7 @@ public final class DoctorCommand implements Callable<Integer> {
     /** A terminal of 24 lines also shows the command and the next prompt. */
     private static final int MAX_REPORT_LINES = 22;
 
-    private static final List<String> MAIN_CHECKS = List.of("nodes", "groups", "domains");
+    private static final List<String> MAIN_CHECKS = List.of("nodes", "groups", "domains", "placement");
 
     private final Shell shell;
 

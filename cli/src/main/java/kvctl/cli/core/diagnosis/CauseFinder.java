@@ -16,7 +16,9 @@ import kvctl.node.health.GroupDiagnosis.State;
 import kvctl.node.health.NodeCondition;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationPhase;
+import kvctl.protocol.PlacementTask;
 import kvctl.protocol.ShardMap;
+import kvctl.text.Durations;
 import org.jspecify.annotations.Nullable;
 
 /** Lists the causes of a cluster's problems. Nodes and shards in the same situation share a {@link Cause}. */
@@ -58,6 +60,8 @@ public final class CauseFinder {
         if (!diagnosis.isHealthy()) {
             causes.addAll(ofMoves());
         }
+        causes.addAll(ofPlacement(true));
+        causes.addAll(ofPlacement(false));
         return causes;
     }
 
@@ -176,6 +180,28 @@ public final class CauseFinder {
                     .withUndo(text.command("migrate resume")));
         }
         return causes;
+    }
+
+    /** Describes either the overdue tasks of automatic placement, or the others. */
+    public List<Cause> ofPlacement(boolean isOverdue) {
+        return groupBy(
+                        diagnosis.placementTasks(),
+                        task -> task.isOverdue() == isOverdue ? List.of(task.activity(), task.reason()) : null)
+                .values()
+                .stream()
+                .map(this::ofTasks)
+                .toList();
+    }
+
+    private Cause ofTasks(List<PlacementTask> tasks) {
+        PlacementTask first = tasks.get(0);
+        long durationMs =
+                tasks.stream().mapToLong(PlacementTask::durationMs).min().orElseThrow();
+        String groups = DiagnosisText.groupNames(
+                tasks.stream().map(task -> diagnosis.group(task.groupId())).toList());
+        return Cause.of(groups + (tasks.size() == 1 ? " has been " : " have been ") + first.activity() + " for "
+                + Durations.format(durationMs)
+                + (first.reason().isEmpty() ? "." : ", because " + first.reason() + "."));
     }
 
     /** Says which failure keeps a shard's move from finishing. Returns null if none is known to, or there is no move. */

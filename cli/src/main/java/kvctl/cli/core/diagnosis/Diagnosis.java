@@ -20,6 +20,7 @@ import kvctl.node.health.NodeReport;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationStatus;
+import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
@@ -271,6 +272,17 @@ public final class Diagnosis {
         return nodeIds(report -> report.status() != null && report.status().hasSlowDisk());
     }
 
+    /** Returns what automatic placement is doing or waiting for, according to the controller's leader. */
+    public List<PlacementTask> placementTasks() {
+        GroupDiagnosis controller = group(ShardMap.CONTROLLER);
+        NodeReport leader = controller == null ? null : reports.get(controller.leaderId());
+        return leader == null || leader.status() == null
+                ? List.of()
+                : leader.status().placementTasks().stream()
+                        .filter(task -> group(task.groupId()) != null)
+                        .toList();
+    }
+
     /** Returns the sides into which the responding nodes are divided. Without a partition there is at most one. */
     public List<List<Integer>> sides() {
         return sides;
@@ -333,7 +345,7 @@ public final class Diagnosis {
                 .toList();
     }
 
-    /** Returns whether all nodes are up, all groups and shards are available, no fault is active and no move is paused. */
+    /** Returns whether all nodes are up, all groups and shards are available, no fault is active and no move waits. */
     public boolean isHealthy() {
         return faults.isEmpty()
                 && !network.hasBlockedLinks()
@@ -341,6 +353,7 @@ public final class Diagnosis {
                 && groups.stream()
                         .allMatch(group -> group.state() == GroupDiagnosis.State.AVAILABLE || !group.reportsRoles())
                 && shards.stream().noneMatch(ShardDiagnosis::isFrozen)
+                && placementTasks().stream().noneMatch(PlacementTask::isOverdue)
                 && !areMovesPaused();
     }
 

@@ -20,6 +20,7 @@ import kvctl.client.KvClient;
 import kvctl.cluster.view.ClusterView;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.PlacementTask;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 
@@ -31,6 +32,7 @@ final class FailureDomainStatusTest {
 
     private List<String> down = List.of();
     private String slow = "";
+    private List<PlacementTask> tasks = List.of();
 
     /** Creates a view in which each group is led by the first of its members that is up. */
     private ClusterView viewOf(String topology) {
@@ -55,7 +57,8 @@ final class FailureDomainStatusTest {
                     replicas,
                     List.of(),
                     isSlow,
-                    List.of());
+                    List.of(),
+                    tasks);
             nodes.add(
                     down.contains(node.name())
                             ? new ClusterView.Node(node, null, KvClient.failure(new IOException("refused")))
@@ -151,6 +154,23 @@ final class FailureDomainStatusTest {
         return DoctorChecks.runAll(local, view, diagnosis, Map.of(), Map.of(), Map.of()).stream()
                 .filter(finding -> finding.check().equals(check))
                 .toList();
+    }
+
+    @Test
+    void tasksOfPlacementAreShownWithTheirDurationAndReason() {
+        String reason = "no suitable node has enough space";
+        tasks = List.of(
+                new PlacementTask(0, "copying a replica to n4", "", 2_000, false),
+                new PlacementTask(1, "waiting to replace n3", reason, 90_000, true),
+                new PlacementTask(2, "waiting to replace n3", reason, 90_000, true));
+        String overdue = "g1 and g2 have been waiting to replace n3 for 1 m 30 s, because " + reason + ".";
+        String running = "controller has been copying a replica to n4 for 2.0 s.";
+
+        assertThat(status("nodes: 4")).contains(overdue, running);
+        assertThat(liveSummary("nodes: 4")).contains(overdue, running);
+        assertThat(doctorFindings("nodes: 4", "placement"))
+                .map(finding -> finding.level() + " " + finding.text())
+                .containsExactly("WARNING " + overdue, "OK " + running);
     }
 
     @Test

@@ -1,0 +1,180 @@
+package kvctl.node.control;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import kvctl.node.control.ControlMessage.DetailedPoll;
+import kvctl.node.control.ControlMessage.DetailedReport;
+import kvctl.node.control.ControlMessage.LeadershipTransferRequest;
+import kvctl.node.control.ControlMessage.LearnerProgress;
+import kvctl.node.control.ControlMessage.LedGroup;
+import kvctl.node.control.ControlMessage.Links;
+import kvctl.node.control.ControlMessage.OfPlacement;
+import kvctl.node.control.ControlMessage.Ping;
+import kvctl.node.control.ControlMessage.PlacementPoll;
+import kvctl.node.control.ControlMessage.PlacementReport;
+import kvctl.node.control.ControlMessage.Relayed;
+import kvctl.protocol.BytesReader;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.ProtocolException;
+
+/** The part of {@link ControlMessageCodec} that encodes and decodes the messages of automatic placement. */
+final class PlacementMessageCodec {
+    private static final int POLL = 11;
+    private static final int REPORT = 12;
+    private static final int LEADERSHIP_TRANSFER = 13;
+    private static final int DETAILED_POLL = 14;
+    private static final int DETAILED_REPORT = 15;
+    private static final int PING = 16;
+    private static final int RELAYED = 17;
+
+    private PlacementMessageCodec() {}
+
+    static void write(BytesWriter out, OfPlacement message) {
+        if (message instanceof PlacementPoll poll) {
+            out.u8(POLL);
+            writePoll(out, poll);
+        } else if (message instanceof PlacementReport report) {
+            out.u8(REPORT);
+            writeReport(out, report);
+        } else if (message instanceof LeadershipTransferRequest request) {
+            out.u8(LEADERSHIP_TRANSFER);
+            out.varint(request.groupId());
+            out.varint(request.term());
+            out.varint(request.toNodeId());
+        } else if (message instanceof DetailedPoll poll) {
+            out.u8(DETAILED_POLL);
+            writePoll(out, poll.poll());
+            out.bool(poll.needsLinks());
+            writeIds(out, poll.attempts().keySet());
+            poll.attempts().values().forEach(out::varint);
+        } else if (message instanceof DetailedReport report) {
+            out.u8(DETAILED_REPORT);
+            writeDetailedReport(out, report);
+        } else if (message instanceof Ping ping) {
+            out.u8(PING);
+            out.varint(ping.round());
+            out.u64(ping.sentMs());
+            out.bool(ping.isReply());
+        } else {
+            Relayed relayed = (Relayed) message;
+            out.u8(RELAYED);
+            out.varint(relayed.fromNodeId());
+            out.varint(relayed.toNodeId());
+            write(out, relayed.message());
+        }
+    }
+
+    private static void writePoll(BytesWriter out, PlacementPoll poll) {
+        out.u64(poll.pollMs());
+        writeIds(out, poll.slowNodeIds());
+        out.bool(poll.needsProbes());
+    }
+
+    private static void writeReport(BytesWriter out, PlacementReport report) {
+        out.u64(report.pollMs());
+        out.varint(report.uptimeMs());
+        out.varint(report.syncMs());
+        out.varint(report.spareBytes());
+        writeIds(out, report.readyGroupIds());
+        out.varint(report.ledGroups().size());
+        for (LedGroup group : report.ledGroups()) {
+            out.varint(group.groupId());
+            out.varint(group.term());
+            out.bool(group.isPinned());
+            out.varint(group.bytes());
+            writeIds(out, group.voterIds());
+            writeIds(out, group.responsiveIds());
+            writeIds(out, group.candidateIds());
+        }
+    }
+
+    private static void writeDetailedReport(BytesWriter out, DetailedReport report) {
+        writeReport(out, report.report());
+        out.bool(report.isEmptied());
+        out.bool(report.links().isMeasured());
+        writeIds(out, report.links().heardIds());
+        writeIds(out, report.links().reliableIds());
+        out.varint(report.learners().size());
+        for (LearnerProgress learner : report.learners()) {
+            out.varint(learner.groupId());
+            out.varint(learner.nodeId());
+            out.varint(learner.matchIndex());
+            out.varint(learner.snapshotOffset());
+            out.bool(learner.isCaughtUp());
+        }
+    }
+
+    private static void writeIds(BytesWriter out, Collection<Integer> ids) {
+        out.varint(ids.size());
+        ids.forEach(out::varint);
+    }
+
+    /** Decodes the message whose type byte has been read. */
+    static OfPlacement read(int kind, BytesReader in) throws ProtocolException {
+        return kind == RELAYED ? new Relayed(readInt(in), readInt(in), readDirect(in.u8(), in)) : readDirect(kind, in);
+    }
+
+    private static OfPlacement readDirect(int kind, BytesReader in) throws ProtocolException {
+        return switch (kind) {
+            case POLL -> readPoll(in);
+            case REPORT -> readReport(in);
+            case LEADERSHIP_TRANSFER -> new LeadershipTransferRequest(readInt(in), in.varint(), readInt(in));
+            case DETAILED_POLL -> new DetailedPoll(readPoll(in), in.bool(), readAttempts(in));
+            case DETAILED_REPORT ->
+                new DetailedReport(
+                        readReport(in), in.bool(), new Links(in.bool(), readIds(in), readIds(in)), readLearners(in));
+            case PING -> new Ping(in.varint(), in.u64(), in.bool());
+            default -> throw new ProtocolException("unknown control message type: " + kind);
+        };
+    }
+
+    private static PlacementPoll readPoll(BytesReader in) throws ProtocolException {
+        return new PlacementPoll(in.u64(), readIds(in), in.bool());
+    }
+
+    private static Map<Integer, Integer> readAttempts(BytesReader in) throws ProtocolException {
+        Map<Integer, Integer> attempts = new LinkedHashMap<>();
+        for (int nodeId : readIds(in)) {
+            if (attempts.put(nodeId, readInt(in)) != null) {
+                throw new ProtocolException("node " + nodeId + " is listed twice");
+            }
+        }
+        return attempts;
+    }
+
+    private static PlacementReport readReport(BytesReader in) throws ProtocolException {
+        return new PlacementReport(in.u64(), in.varint(), readInt(in), in.varint(), readIds(in), readLedGroups(in));
+    }
+
+    private static List<LedGroup> readLedGroups(BytesReader in) throws ProtocolException {
+        List<LedGroup> groups = new ArrayList<>();
+        for (int remaining = in.count(7); remaining > 0; remaining--) {
+            groups.add(new LedGroup(
+                    readInt(in), in.varint(), in.bool(), in.varint(), readIds(in), readIds(in), readIds(in)));
+        }
+        return groups;
+    }
+
+    private static List<LearnerProgress> readLearners(BytesReader in) throws ProtocolException {
+        List<LearnerProgress> learners = new ArrayList<>();
+        for (int remaining = in.count(5); remaining > 0; remaining--) {
+            learners.add(new LearnerProgress(readInt(in), readInt(in), in.varint(), in.varint(), in.bool()));
+        }
+        return learners;
+    }
+
+    private static List<Integer> readIds(BytesReader in) throws ProtocolException {
+        List<Integer> ids = new ArrayList<>();
+        for (int remaining = in.count(1); remaining > 0; remaining--) {
+            ids.add(readInt(in));
+        }
+        return ids;
+    }
+
+    private static int readInt(BytesReader in) throws ProtocolException {
+        return in.varint(Integer.MAX_VALUE);
+    }
+}
