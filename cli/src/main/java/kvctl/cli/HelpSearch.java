@@ -178,14 +178,16 @@ final class HelpSearch {
         return examples.isEmpty() ? null : format(examples.get(0), args);
     }
 
-    /** Returns a hint with the command's options that match an unknown one, or null if there are none. */
-    static @Nullable String suggestOptions(CommandSpec command, List<String> args, String unknown) {
+    /** Returns a hint with the command's options that match an unknown one, or else with its examples. */
+    static String suggestOptions(CommandSpec command, List<String> args, String unknown) {
         List<String> query = stems(unknown.replaceFirst("(?s)=.*", ""));
         List<String> lines = new ArrayList<>();
         command.options().stream()
                 .filter(option -> !option.hidden()
                         && !query.isEmpty()
-                        && stems(textOf(option)).containsAll(query))
+                        && query.stream()
+                                .allMatch(
+                                        word -> stems(textOf(option)).stream().anyMatch(stem -> stem.startsWith(word))))
                 .limit(MAX_RESULTS)
                 .forEach(option -> {
                     lines.add(option.longestName() + (option.arity().max() > 0 ? " " + option.paramLabel() : "") + ": "
@@ -195,9 +197,26 @@ final class HelpSearch {
                             .findFirst()
                             .ifPresent(example -> lines.add(format(example, args)));
                 });
-        return lines.isEmpty()
-                ? null
-                : String.join("\n", lines) + "\nTo learn more: " + ("kvctl help " + nameOf(command)).strip();
+        boolean hasExample = lines.stream().anyMatch(line -> !line.startsWith("-"));
+        lines.add(
+                hasExample
+                        ? "To learn more: " + ("kvctl help " + nameOf(command)).strip()
+                        : showExamples(command, args));
+        return String.join("\n", lines);
+    }
+
+    /** Returns a hint for a command line whose command is right: the examples that are most like it, and the help. */
+    static String showExamples(CommandSpec command, List<String> args) {
+        List<String> query = stems(String.join(" ", args));
+        String help = ("kvctl help " + nameOf(command)).strip();
+        String examples = findExamples(command).stream()
+                .sorted(Comparator.comparingLong(example -> -stems(example.caption() + " " + example.line()).stream()
+                        .filter(query::contains)
+                        .count()))
+                .limit(MAX_RESULTS)
+                .map(example -> format(example, args) + "\n")
+                .collect(Collectors.joining());
+        return examples.isEmpty() ? help : examples + "To learn more: " + help;
     }
 
     private String resolveSynonym(String word) {

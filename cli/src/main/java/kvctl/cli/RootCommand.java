@@ -58,7 +58,8 @@ final class RootCommand implements Callable<Integer> {
             names = {"-c", "--cluster"},
             scope = ScopeType.INHERIT,
             paramLabel = "NAME",
-            description = "The cluster to connect to: its name, or host:port of one of its nodes (KVCTL_CLUSTER).")
+            description =
+                    "The cluster to connect to: its name, or the address of one of its servers as host:port (KVCTL_CLUSTER).")
     private @Nullable String cluster;
 
     @Option(

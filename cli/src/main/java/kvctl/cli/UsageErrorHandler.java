@@ -130,7 +130,7 @@ final class UsageErrorHandler
         String name = qualified.startsWith("kvctl ") ? qualified.substring(6) : qualified;
         String escapedLine = suggestDoubleDash(command.getCommandSpec(), args);
         String helpHint = escapedLine == null || error instanceof UnmatchedArgumentException
-                ? "kvctl help" + (name.equals("kvctl") ? "" : " " + name)
+                ? HelpSearch.showExamples(command.getCommandSpec(), args)
                 : DOUBLE_DASH_HINT + ": " + escapedLine;
         CommandSynonyms.Advice advice = CommandSynonyms.findAdvice(args);
         helpHint = advice == null || advice.hint() == null ? helpHint : advice.hint();
@@ -234,8 +234,8 @@ final class UsageErrorHandler
             if (escapedLine == null && takesKeysOrValues(command.getCommandSpec()) && !arg.startsWith("--")) {
                 dashHint = " " + DOUBLE_DASH_HINT + ".";
             }
-            String found = hasHint ? null : HelpSearch.suggestOptions(command.getCommandSpec(), args, arg);
-            return UserException.usage("Unknown option '" + arg + "'." + dashHint, found == null ? helpHint : found);
+            String found = hasHint ? helpHint : HelpSearch.suggestOptions(command.getCommandSpec(), args, arg);
+            return UserException.usage("Unknown option '" + arg + "'." + dashHint, found);
         }
         if (!command.getSubcommands().isEmpty()) {
             String suggestion = TypoSuggestions.suggestCommand(shell, command.getCommandSpec(), arg, advice);

@@ -41,6 +41,13 @@ final class NewcomerHintsTest extends FakeNodeTestBase {
                 "mutex; kvctl lock ",
                 "transaction; kvctl txn ",
                 "delay n1 1s --vary 5ms; 80ms --jitter 20ms",
+                "clock n3 -1h; kvctl clock n1 back 5s",
+                "cut n1 n2 --oneway; kvctl cut 'n1>n2'",
+                "cluster up --replicas 5; -f topology.yaml",
+                "--addr x get a; --cluster NAME",
+                "wipe n4; kvctl node replace n2",
+                "drain n4; kvctl node remove n1",
+                "migrate cancel; kvctl migrate pause",
                 "repair; Did you mean 'mend'?",
                 "pause solo --for 5s; kvctl isolate NODE --for 10s",
                 "partition solo all; kvctl partition 'n1,n2 | n3'"

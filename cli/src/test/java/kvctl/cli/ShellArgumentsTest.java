@@ -71,6 +71,6 @@ final class ShellArgumentsTest extends FakeNodeTestBase {
                 .isEqualTo("Too many arguments for 'keys': 'src'.\nhint: the shell expands * to file names;"
                         + " keys are found by prefix: kvctl keys user:\n");
         assertThat(kv.run("keys", "a", "b")).isEqualTo(2);
-        assertThat(kv.err()).endsWith("hint: kvctl help keys\n");
+        assertThat(kv.err()).endsWith("To learn more: kvctl help keys\n");
     }
 }

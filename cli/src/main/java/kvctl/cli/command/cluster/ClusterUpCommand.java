@@ -73,7 +73,7 @@ import picocli.CommandLine.Spec;
             "    kvctl cluster up",
             "  Start an existing cluster again:",
             "    kvctl cluster up lab",
-            "  Start a cluster from a topology file, in the background:",
+            "  Start in the background from a topology file, which can also set replicas and zones:",
             "    kvctl cluster up -f topology.yaml --detach",
             "  Apply changes in the file while the cluster runs:",
             "    kvctl cluster up -f topology.yaml --apply",

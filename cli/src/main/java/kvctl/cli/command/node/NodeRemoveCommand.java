@@ -33,7 +33,7 @@ import picocli.CommandLine.Parameters;
         footer = {
             "  Show where the replicas would go:",
             "    kvctl rebalance --without n1 --plan",
-            "  Remove the node:",
+            "  Drain and decommission the node:",
             "    kvctl node remove n1"
         })
 final class NodeRemoveCommand implements Callable<Integer> {

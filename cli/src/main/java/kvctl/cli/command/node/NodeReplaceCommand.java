@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
         description =
                 "%nAll data on the node is deleted. The node then copies everything from the others, and votes again "
                         + "when it has done so. This needs a majority of the other nodes in each of its groups.",
-        footer = {"  Replace the disk of n2:", "    kvctl node replace n2"})
+        footer = {"  Wipe the disk of n2, and reset it from the other nodes:", "    kvctl node replace n2"})
 final class NodeReplaceCommand implements Callable<Integer> {
     /**
      * An effectively unlimited timeout, because copying a large data set can take a long time. The user can stop
