@@ -20,6 +20,7 @@ import java.util.List;
  * @param hasSlowDisk whether the node's disk has stayed much slower than those of its peers, so that it leads no group
  * @param pinnedGroupIds the groups that the node leads because a user chose it
  * @param placementTasks internal: what automatic placement is doing or waiting for, if the node leads the controller
+ * @param changingGroups internal: the present voters of those of the node's groups whose membership is changing
  */
 public record NodeStatus(
         int nodeId,
@@ -34,9 +35,10 @@ public record NodeStatus(
         List<String> faults,
         boolean hasSlowDisk,
         List<Integer> pinnedGroupIds,
-        List<PlacementTask> placementTasks) {
+        List<PlacementTask> placementTasks,
+        List<GroupVoters> changingGroups) {
 
-    /** Creates the status of a node that reports no tasks of automatic placement. */
+    /** Creates the status of a node that reports neither tasks of automatic placement nor changing groups. */
     public NodeStatus(
             int nodeId,
             String name,
@@ -63,6 +65,7 @@ public record NodeStatus(
                 faults,
                 hasSlowDisk,
                 pinnedGroupIds,
+                List.of(),
                 List.of());
     }
 

@@ -416,6 +416,10 @@ final class ResponseCodec {
         }
         if (kindOf(status) == STATUS_WITH_TASKS) {
             out.writeList(status.placementTasks(), ResponseCodec::writePlacementTask);
+            out.writeList(status.changingGroups(), (writer, group) -> {
+                writer.varint(group.groupId());
+                ConfigurationCodec.writeNodeIds(writer, group.nodeIds());
+            });
         }
     }
 
@@ -433,7 +437,7 @@ final class ResponseCodec {
 
     /** Returns the oldest type of response that can carry the status. */
     private static int kindOf(NodeStatus status) {
-        if (!status.placementTasks().isEmpty()) {
+        if (!status.placementTasks().isEmpty() || !status.changingGroups().isEmpty()) {
             return STATUS_WITH_TASKS;
         }
         return status.hasSlowDisk() || !status.pinnedGroupIds().isEmpty() ? STATUS_WITH_PLACEMENT : STATUS;
@@ -467,7 +471,11 @@ final class ResponseCodec {
                 in.readList(1, BytesReader::string),
                 hasPlacement && in.bool(),
                 hasPlacement ? ConfigurationCodec.readNodeIds(in) : List.of(),
-                kind == STATUS_WITH_TASKS ? in.readList(5, ResponseCodec::readPlacementTask) : List.of());
+                kind == STATUS_WITH_TASKS ? in.readList(5, ResponseCodec::readPlacementTask) : List.of(),
+                kind == STATUS_WITH_TASKS
+                        ? in.readList(
+                                2, each -> new GroupVoters(each.varintAsInt(), ConfigurationCodec.readNodeIds(each)))
+                        : List.of());
     }
 
     private static NodeStatus.Replica readReplicaStatus(BytesReader in) throws ProtocolException {

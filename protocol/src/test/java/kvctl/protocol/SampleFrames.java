@@ -407,7 +407,8 @@ final class SampleFrames {
                 random.nextBoolean()
                         ? List.of()
                         : List.of(new PlacementTask(
-                                randomInt(), randomText(), randomText(), randomLong(), random.nextBoolean())));
+                                randomInt(), randomText(), randomText(), randomLong(), random.nextBoolean())),
+                random.nextBoolean() ? List.of() : List.of(new GroupVoters(randomInt(), List.of(randomInt()))));
     }
 
     private NodeSight randomNodeDiagnostics() {

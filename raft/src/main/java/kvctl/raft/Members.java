@@ -170,6 +170,10 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         return nodeIds;
     }
 
+    public List<Integer> voterNodeIds() {
+        return nodeIds(voters);
+    }
+
     /** Returns the member on the given node, or null if there is none. */
     @Nullable
     Member memberOnNode(int nodeId) {

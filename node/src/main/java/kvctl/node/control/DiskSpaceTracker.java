@@ -178,10 +178,16 @@ public final class DiskSpaceTracker {
      */
     public @Nullable String findFullNodeBlockingWrite(
             ShardMap map, int groupId, boolean isSmall, IntPredicate isAlive) {
-        Level worstAllowed = isSmall ? Level.LITTLE : Level.ENOUGH;
+
         ShardMap.Group group = map.group(groupId);
         // A replica outlives its group in the map until the group confirms the removal.
-        List<Integer> members = group == null ? List.of(nodeId) : group.nodeIds();
+        return findFullNodeBlockingWrite(map, group == null ? List.of(nodeId) : group.nodeIds(), isSmall, isAlive);
+    }
+
+    /** Returns the name of a node whose lack of space blocks a write to a group with the given voters, or null. */
+    public @Nullable String findFullNodeBlockingWrite(
+            ShardMap map, List<Integer> members, boolean isSmall, IntPredicate isAlive) {
+        Level worstAllowed = isSmall ? Level.LITTLE : Level.ENOUGH;
         int fullNodeId = freeSpaceLevelOf(nodeId).compareTo(worstAllowed) > 0 ? nodeId : 0;
         for (int i = 0; i < members.size() && fullNodeId == 0; i++) {
             fullNodeId = freeSpaceLevelOf(members.get(i)).compareTo(worstAllowed) > 0 ? members.get(i) : 0;
@@ -192,7 +198,7 @@ public final class DiskSpaceTracker {
         long writableCount = members.stream()
                 .filter(id -> freeSpaceLevelOf(id).compareTo(worstAllowed) <= 0 && isAlive.test(id))
                 .count();
-        return fullNodeId != nodeId && writableCount >= group.majority() ? null : map.nodeName(fullNodeId);
+        return fullNodeId != nodeId && writableCount > members.size() / 2 ? null : map.nodeName(fullNodeId);
     }
 
     /**

@@ -1,7 +1,10 @@
 package kvctl.node.core;
 
+import java.util.List;
 import java.util.Map;
+import java.util.function.IntPredicate;
 import java.util.function.Supplier;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Response.Code;
@@ -133,9 +136,12 @@ final class LocalGroups {
      */
     @Nullable
     Refused checkDiskSpace(int groupId, boolean isSmall) {
-        String fullNode = replicaManager
-                .diskWatermarks()
-                .findFullNodeBlockingWrite(latestMap.get(), groupId, isSmall, id -> isMemberResponsive(groupId, id));
+        DiskSpaceTracker space = replicaManager.diskWatermarks();
+        IntPredicate isAlive = id -> isMemberResponsive(groupId, id);
+        List<Integer> voterIds = replicaManager.votersDuringChange(groupId);
+        String fullNode = voterIds == null
+                ? space.findFullNodeBlockingWrite(latestMap.get(), groupId, isSmall, isAlive)
+                : space.findFullNodeBlockingWrite(latestMap.get(), voterIds, isSmall, isAlive);
         return fullNode == null
                 ? null
                 : new Refused(

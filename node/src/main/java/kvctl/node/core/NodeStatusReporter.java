@@ -10,6 +10,7 @@ import kvctl.node.kv.ShardState;
 import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.node.migration.ShardMigrator;
 import kvctl.protocol.EntryText;
+import kvctl.protocol.GroupVoters;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.NodeStatus;
@@ -88,7 +89,19 @@ final class NodeStatusReporter {
                 process.faults(),
                 leaders.slowNodeIds().contains(replicaManager.localNode().id()),
                 raft.groupIds().stream().filter(leaders::isPinned).toList(),
-                placementTasks.get());
+                placementTasks.get(),
+                findChangingGroups());
+    }
+
+    private List<GroupVoters> findChangingGroups() {
+        List<GroupVoters> groups = new ArrayList<>();
+        for (int groupId : raft.groupIds()) {
+            List<Integer> voterIds = replicaManager.votersDuringChange(groupId);
+            if (voterIds != null && !voterIds.isEmpty()) {
+                groups.add(new GroupVoters(groupId, voterIds));
+            }
+        }
+        return groups;
     }
 
     /**

@@ -20,7 +20,6 @@ import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.CompletionCallback;
-import kvctl.raft.Members;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
 import kvctl.storage.Storage;
@@ -197,16 +196,12 @@ final class PlacementAgent implements PlacementManager.Host {
     }
 
     private List<Integer> findCandidateIds(RaftStatus status) {
-        List<Integer> voterIds = voterIds(status);
+        List<Integer> voterIds = status.members().voterNodeIds();
         return status.peers().stream()
                 .filter(peer -> voterIds.contains(peer.nodeId())
                         && leaders.canTakeOver(status, peer, DiskSpaceTracker.Level.ENOUGH, nowMs))
                 .map(RaftStatus.FollowerStatus::nodeId)
                 .toList();
-    }
-
-    private static List<Integer> voterIds(RaftStatus status) {
-        return status.members().voters().stream().map(Members.Member::nodeId).toList();
     }
 
     private ControlMessage.DetailedReport answer(ControlMessage.DetailedPoll poll) {
@@ -286,7 +281,7 @@ final class PlacementAgent implements PlacementManager.Host {
                 status.currentTerm(),
                 leaders.isPinned(groupId),
                 Math.max(0, bytes),
-                voterIds(status),
+                status.members().voterNodeIds(),
                 status.peers().stream()
                         .filter(peer -> leaders.isFollowerResponsive(peer, nowMs))
                         .map(RaftStatus.FollowerStatus::nodeId)

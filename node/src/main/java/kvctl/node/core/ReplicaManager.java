@@ -231,6 +231,15 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         machines.values().forEach(machine -> machine.limitCaches(limits.groupCacheBytes() / machines.size()));
     }
 
+    /** Returns the voters of a local replica's group while its membership is changing, and otherwise null. */
+    @Nullable
+    List<Integer> votersDuringChange(int groupId) {
+        ReplicaAssignment assignment = desiredMembership.assignments().get(groupId);
+        return assignment == null || assignment.isComplete() || !raft.groupIds().contains(groupId)
+                ? null
+                : raft.replicaStatus(groupId).members().voterNodeIds();
+    }
+
     /** Returns whether this node has had replicas, and the map assigns it none. */
     boolean isEmptied(ShardMap map) {
         return map.groups().stream().noneMatch(group -> group.nodeIds().contains(self.id()))

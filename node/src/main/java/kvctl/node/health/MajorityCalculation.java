@@ -8,10 +8,12 @@ import java.util.Map;
 import java.util.function.IntPredicate;
 import kvctl.node.health.GroupDiagnosis.Certainty;
 import kvctl.node.health.GroupDiagnosis.State;
+import kvctl.protocol.GroupVoters;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
+import org.jspecify.annotations.Nullable;
 
 /** Works out the {@link GroupDiagnosis} of one group. */
 final class MajorityCalculation {
@@ -40,7 +42,8 @@ final class MajorityCalculation {
         });
         this.claimedLeader = findClaimedLeader();
         NodeReport.Replica leader = replicas.get(claimedLeader);
-        this.members = leader == null ? group.nodeIds() : findVotingMembers(leader);
+        List<Integer> reported = findReportedVoters();
+        this.members = reported != null ? reported : leader == null ? group.nodeIds() : inferVoters(leader);
         // A leader in term 0 was not elected, and needs no majority. A Redis master that runs as a program is one.
         this.quorum = leader != null && leader.term() == 0 ? 1 : members.size() / 2 + 1;
     }
@@ -58,10 +61,27 @@ final class MajorityCalculation {
     }
 
     /**
-     * Returns the members whose votes count. While replicas move, the shard map already lists the new members, but the
-     * leader commits with the old ones until the new ones have caught up.
+     * Returns the voters according to the leader, or else to the longest log, or null unless they are changing. The
+     * shard map already lists the new members, but the group commits with the old ones until those have caught up.
      */
-    private List<Integer> findVotingMembers(NodeReport.Replica leader) {
+    private @Nullable List<Integer> findReportedVoters() {
+        int sourceId = replicas.containsKey(claimedLeader)
+                ? claimedLeader
+                : replicas.keySet().stream()
+                        .max(Comparator.comparingLong(this::lastLogIndexOf))
+                        .orElse(0);
+        NodeStatus status = sourceId == 0 ? null : reports.get(sourceId).status();
+        return status == null
+                ? null
+                : status.changingGroups().stream()
+                        .filter(each -> each.groupId() == group.groupId())
+                        .map(GroupVoters::nodeIds)
+                        .findFirst()
+                        .orElse(null);
+    }
+
+    /** Infers the voters from the followers of a leader that reports none, because it runs an older release or has an older map. */
+    private List<Integer> inferVoters(NodeReport.Replica leader) {
         boolean isListed = group.nodeIds().contains(claimedLeader);
         boolean isMoving = !isListed
                 || leader.followers().stream().anyMatch(peer -> !group.nodeIds().contains(peer.nodeId()))
@@ -93,9 +113,12 @@ final class MajorityCalculation {
                         writable,
                         id -> !network.effectBetween(claimedLeader, id).isAtLeast(FaultEffect.DISRUPTS))
                 : findLargestStar(writable, FaultEffect.DISRUPTS);
-        Certainty certainty = assessCertainty(isLed, writable.size() >= quorum ? writable : connected);
+        boolean dependsOnSuccessor = dependsOnNextLeader(isLed, voters, writable.size() >= quorum);
+        Certainty certainty = dependsOnSuccessor
+                ? Certainty.NONE
+                : assessCertainty(isLed, writable.size() >= quorum ? writable : connected);
         State state;
-        if (certainty == Certainty.NO_ROLES) {
+        if (certainty == Certainty.NO_ROLES || dependsOnSuccessor) {
             state = State.UNKNOWN;
         } else if (writable.size() < quorum) {
             state = diagnoseOutage(connected);
@@ -118,6 +141,22 @@ final class MajorityCalculation {
                 working,
                 isLed && writable.size() >= quorum ? Math.max(0, margin) : margin,
                 filter(working, id -> !hasMajority(without(working, id), without(electors, id))));
+    }
+
+    /**
+     * Returns whether a node that may lead next would change whether writes succeed. If links are blocked, only some
+     * members may reach a majority with space. A full leader hands over to any follower that has space.
+     */
+    private boolean dependsOnNextLeader(boolean isLed, List<Integer> voters, boolean isWritable) {
+        List<Integer> withSpace = filter(voters, id -> !is(id, NodeCondition.FULL));
+        if (withSpace.size() == voters.size() || isLed && !is(claimedLeader, NodeCondition.FULL)) {
+            return false;
+        }
+        return (isLed ? network.connectedTo(claimedLeader, withSpace) : withSpace)
+                .stream()
+                        .filter(id -> network.connectedTo(id, voters).size() >= quorum)
+                        .anyMatch(id -> isWritable
+                                != (network.connectedTo(id, withSpace).size() >= quorum));
     }
 
     /** Returns whether the leader has recently heard from a member. An external program does not report that. */
@@ -154,7 +193,13 @@ final class MajorityCalculation {
         if (findWritable(electorate).size() >= quorum) {
             return State.UNKNOWN;
         }
-        return electorate.size() < quorum ? State.NO_MAJORITY : State.FULL;
+        if (electorate.size() < quorum) {
+            return State.NO_MAJORITY;
+        }
+        // A full follower stores a few more writes if its reports on its space do not arrive in time.
+        return isDisrupted() && !electorate.stream().allMatch(id -> is(id, NodeCondition.FULL))
+                ? State.UNKNOWN
+                : State.FULL;
     }
 
     private Certainty assessCertainty(boolean isLed, List<Integer> candidates) {

@@ -168,7 +168,7 @@ final class PrometheusFormatter {
                     "Node failures that the group can still tolerate, as seen from this node; if negative,"
                             + " that many nodes must return.",
                     (s, group) -> GroupDiagnosis.of(group, s.peerInfo.map, s.statuses(), s.peerInfo.faults)
-                            .margin()),
+                            .marginSeenBy(s.status.nodeId())),
             perGroup(
                     "kvctl_group_nodes",
                     "Configured number of nodes in the group.",

@@ -10,8 +10,6 @@ import kvctl.node.core.NodeCore;
 import kvctl.node.sim.LastingFault.Kind;
 import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.ShardMap;
-import kvctl.raft.Members;
-import kvctl.raft.RaftStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,10 +46,9 @@ record PlacementOracle(SimKvCluster cluster, LastingFaultInjector faults) {
     /** Returns the voters according to the group's leader, or none if it has no leader. */
     List<Integer> voterIds(int groupId) {
         int leaderId = cluster.leaderId(groupId);
-        RaftStatus status = leaderId == 0 ? null : core(leaderId).raftStatus(groupId);
-        return status == null
+        return leaderId == 0
                 ? List.of()
-                : status.members().voters().stream().map(Members.Member::nodeId).toList();
+                : core(leaderId).raftStatus(groupId).members().voterNodeIds();
     }
 
     /** Returns whether a group has a leader that reaches a majority with space. */

@@ -668,7 +668,7 @@ components:
     NodeStatus:
       type: object
       required: [nodeId, name, zone, pid, uptimeMs, incarnation, dataBytes, rssBytes, store, replicas, faults,
-        hasSlowDisk, pinnedGroupIds, placementTasks]
+        hasSlowDisk, pinnedGroupIds, placementTasks, changingGroups]
       properties:
         nodeId: { type: integer }
         name: { type: string }
@@ -690,6 +690,16 @@ components:
           type: array
           items: { $ref: '#/components/schemas/PlacementTask' }
           description: What automatic placement is doing or waiting for. Empty unless this node leads the controller.
+        changingGroups:
+          type: array
+          items: { $ref: '#/components/schemas/GroupVoters' }
+          description: The present voters of the groups whose replicas are moving.
+    GroupVoters:
+      type: object
+      required: [groupId, nodeIds]
+      properties:
+        groupId: { type: integer }
+        nodeIds: { type: array, items: { type: integer } }
     PlacementTask:
       type: object
       required: [groupId, activity, reason, durationMs, isOverdue]

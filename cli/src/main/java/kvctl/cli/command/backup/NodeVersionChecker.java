@@ -1,8 +1,11 @@
 package kvctl.cli.command.backup;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -27,10 +30,13 @@ final class NodeVersionChecker {
      */
     static void requireNodesSupportCommand(ClusterConnection connection, String command) {
         ClusterView view = connection.fetchClusterView(null);
-        Map<Integer, String> releases =
-                connection.sendAndAwait(client -> view.fetchReleaseVersions(client, VERSION_REQUEST_TIMEOUT_MS));
+        // An older release closes the connection, whereas a stalled node lets the request time out.
+        Map<Integer, Boolean> isOutdated = connection.sendAndAwait(client -> view.queryEachNode(id -> client.admin()
+                .versionAsync(id, Duration.ofMillis(VERSION_REQUEST_TIMEOUT_MS))
+                .handle((version, failure) ->
+                        failure != null && KvClient.failure(failure).code() != KvException.Code.TIMED_OUT)));
         List<String> outdatedNodes = view.nodes().stream()
-                .filter(node -> node.isUp() && !releases.containsKey(node.info().nodeId()))
+                .filter(node -> isOutdated.getOrDefault(node.info().nodeId(), false))
                 .map(node -> node.info().name())
                 .toList();
         if (!outdatedNodes.isEmpty()) {

@@ -9,6 +9,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -111,7 +112,9 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
                         + ": data that only this node has would be lost." + detail,
                 check.hasRunningMajorityWithout(dir, group, node.nodeId())
                         ? "kvctl wait healthy, then run the same command again"
-                        : "kvctl mend, or kvctl replica add " + group.name() + " NODE");
+                        : group.nodeIds().size() < GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE
+                                ? "give it three running replicas: kvctl replica add " + group.name() + " NODE"
+                                : "kvctl mend");
     }
 
     /** Returns a poller that uses the shell's connection to the cluster. */

@@ -152,7 +152,7 @@ public final class ListMigrationsCommand implements Callable<Integer> {
     private static String migrationPhase(ShardStatusView view, int shard) {
         ShardStatus owner = view.statusInOwningGroup(shard);
         ShardStatus target = view.statusInTargetGroup(shard);
-        if (target != null && target.state().equals("serving")) {
+        if (view.isHandedOver(shard)) {
             return "installed";
         }
         if (owner != null && owner.state().equals("frozen")) {
@@ -172,7 +172,8 @@ public final class ListMigrationsCommand implements Callable<Integer> {
             return;
         }
         if (map.moves() == 0) {
-            shell.printInfo("No shard is moving; configuration " + map.number() + " is complete.");
+            shell.printInfo("No shard is moving in configuration " + map.number()
+                    + "; kvctl status shows the moves of replicas.");
         }
         if (map.steering().phaseDelayMs() > 0) {
             shell.printInfo("Each phase takes "

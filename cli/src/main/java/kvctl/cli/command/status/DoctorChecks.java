@@ -100,6 +100,9 @@ final class DoctorChecks {
     private final LocalDiagnostics local;
     private final Map<String, HealthSample> samples;
     private final List<DoctorFinding> findings = new ArrayList<>();
+    /** The nodes that sent no health report, so that a passed check says nothing about them. */
+    private List<String> unchecked = List.of();
+
     private String currentCheck;
 
     private DoctorChecks(LocalDiagnostics local, Map<String, HealthSample> samples) {
@@ -122,6 +125,10 @@ final class DoctorChecks {
             Map<String, HealthSample> samples,
             Map<String, List<MemoryUsage>> memory) {
         DoctorChecks checks = new DoctorChecks(local, samples);
+        checks.unchecked = view.nodes().stream()
+                .map(node -> node.info().name())
+                .filter(name -> !samples.containsKey(name))
+                .toList();
         checks.checkNodes(view, diagnosis);
         checks.checkGroups(view, diagnosis);
         checks.checkFailureDomains(diagnosis);
@@ -133,7 +140,7 @@ final class DoctorChecks {
         checks.reportMemoryUsage(memory.values().stream().flatMap(List::stream).toList());
         checks.checkClientLimits(memory);
         checks.checkOpenFileLimits();
-        checks.checkClockSkew();
+        checks.checkClockSkew(diagnosis);
         checks.checkCertificates();
         checks.checkVersions(view, builds);
         checks.checkInjectedFaults(diagnosis);
@@ -163,7 +170,13 @@ final class DoctorChecks {
      */
     private void addOkResultIfNoFindings(String text) {
         if (findings.stream().noneMatch(finding -> finding.check().equals(currentCheck))) {
-            addFinding(OK, null, text, null);
+            boolean isPartial =
+                    !unchecked.isEmpty() && !List.of("nodes", "groups", "links").contains(currentCheck);
+            addFinding(
+                    OK,
+                    null,
+                    isPartial ? text + " Not checked: " + DiagnosisText.list(unchecked, "and") + "." : text,
+                    null);
         }
     }
 
@@ -615,8 +628,10 @@ final class DoctorChecks {
         }
     }
 
-    private void checkClockSkew() {
+    private void checkClockSkew(Diagnosis diagnosis) {
         currentCheck = "clocks";
+        boolean hasClockFault = diagnosis.nodes().stream()
+                .anyMatch(node -> diagnosis.otherFaultKinds(node.nodeId()).contains("clock"));
         samples.forEach((node, sample) -> {
             long clockSkewMs = sample.clockSkewMs();
             if (Math.abs(clockSkewMs) > MAX_CLOCK_SKEW_MS) {
@@ -630,7 +645,8 @@ final class DoctorChecks {
             }
         });
         addOkResultIfHealthReportsPass(
-                "No clock is more than " + MAX_CLOCK_SKEW_MS / 1000 + " s away from this machine's.");
+                "No system clock is more than " + MAX_CLOCK_SKEW_MS / 1000 + " s away from this machine's."
+                        + (hasClockFault ? " A clock fault changes only a node's timers." : ""));
     }
 
     private void checkCertificates() {
@@ -684,10 +700,18 @@ final class DoctorChecks {
 
     private void checkVersions(ClusterView view, Map<Integer, String> builds) {
         currentCheck = "versions";
+        view.nodes().stream()
+                .filter(node -> node.isUp() && !builds.containsKey(node.info().nodeId()))
+                .map(node -> node.info().name())
+                .forEach(name -> addFinding(
+                        WARNING,
+                        name,
+                        name + " did not report its build.",
+                        "It is stalled, or its release is too old for that."));
         Map<String, String> nodes = view.nodes().stream()
-                .filter(ClusterView.Node::isUp)
+                .filter(node -> builds.containsKey(node.info().nodeId()))
                 .collect(Collectors.groupingBy(
-                        node -> builds.getOrDefault(node.info().nodeId(), "an older release"),
+                        node -> builds.get(node.info().nodeId()),
                         TreeMap::new,
                         Collectors.mapping(node -> node.info().name(), Collectors.joining(", "))));
         String restart = local.isLocal()

@@ -21,7 +21,8 @@ import picocli.CommandLine.Parameters;
         header = "Show where keys are stored: shard, group, leader and replicas.",
         description =
                 "%nThe key's name alone decides its shard, so the key need not exist, and no data is read. In piped "
-                        + "output, the leader is the latest one known to the node that was asked.",
+                        + "output, the leader is the latest one known to the node that was asked, and a replica that"
+                        + " is moving is listed at its target.",
         footer = {
             "  Show where a key is stored:",
             "    kvctl locate city",
@@ -69,7 +70,15 @@ public final class LocateCommand implements Callable<Integer> {
                                         ? leaderName(map, owner, view)
                                         : GroupStatusPrinter.describeLeader(
                                                 diagnosis, diagnosis.group(owner.groupId())),
-                        owner == null ? List.of() : nodeNames(map, owner.nodeIds()),
+                        owner == null
+                                ? List.of()
+                                : nodeNames(
+                                        map,
+                                        diagnosis == null
+                                                ? owner.nodeIds()
+                                                : diagnosis
+                                                        .group(owner.groupId())
+                                                        .members()),
                         target == null ? null : target.name());
             }
         }

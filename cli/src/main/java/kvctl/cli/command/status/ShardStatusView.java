@@ -131,19 +131,28 @@ public record ShardStatusView(ClusterView cluster, Map<Integer, Map<Integer, Sha
         return target == null ? "its turn" : null;
     }
 
+    /** Returns whether the target of a move serves the shard, although the shard map still names its source. */
+    public boolean isHandedOver(int shardId) {
+        ShardStatus target = statusInTargetGroup(shardId);
+        return target != null && target.state().equals("serving");
+    }
+
     /**
      * Returns what blocks the shard's migration and may need an operator's action, namely a pause or a missing leader,
      * or null if it is not blocked.
      */
     public @Nullable String migrationBlockReason(int shardId) {
-        if (shardMap().steering().paused()) {
+        ShardStatus target = statusInTargetGroup(shardId);
+        ShardStatus owner = statusInOwningGroup(shardId);
+        // A pause does not stop a shard that has been frozen.
+        boolean isPastPause =
+                isHandedOver(shardId) || owner != null && owner.state().equals("frozen");
+        if (shardMap().steering().paused() && !isPastPause) {
             return "moves are paused";
         }
         if (shardMap().steering().pauseAt() != null) {
             return "moves pause in the phase " + shardMap().steering().pauseAt().word();
         }
-        ShardStatus target = statusInTargetGroup(shardId);
-        ShardStatus owner = statusInOwningGroup(shardId);
         int owningGroup = shardMap().shardGroups()[shardId];
         if (target == null && cluster.leader(shardMap().movingTo()[shardId]) == null) {
             return "the leader of " + groupName(shardMap().movingTo()[shardId]);

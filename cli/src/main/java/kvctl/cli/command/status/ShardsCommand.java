@@ -57,9 +57,13 @@ public final class ShardsCommand implements Callable<Integer> {
                 Column.ofInteger("reads"),
                 Column.ofInteger("writes"))) {
             for (int shard = 0; shard < view.shardMap().shardGroups().length; shard++) {
-                ShardStatus status = view.statusInOwningGroup(shard);
-                GroupDiagnosis outage =
-                        findUnavailableOwner(diagnosis, view.shardMap().owner(shard));
+                boolean isHandedOver = view.isHandedOver(shard);
+                ShardStatus status = isHandedOver ? view.statusInTargetGroup(shard) : view.statusInOwningGroup(shard);
+                GroupDiagnosis outage = findUnavailableOwner(
+                        diagnosis,
+                        isHandedOver
+                                ? view.shardMap().taker(shard)
+                                : view.shardMap().owner(shard));
                 rows.writeRow(
                         List.of(Color.PLAIN, Color.PLAIN, outage == null ? stateColor(view, shard, status) : Color.RED),
                         shard,

@@ -1,11 +1,9 @@
 package kvctl.cli.command.status;
 
-import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
-import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.diagnosis.ShardDiagnosis;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.MessageWrapper;
@@ -110,7 +108,12 @@ final class StatusSummaryPrinter {
     }
 
     private void printBlockedReplicaMove(ShardMap.Group group) {
-        List<String> names = findNodesBlockingReplicaMove(group);
+        List<String> names = diagnosis.group(group.groupId()).joining().stream()
+                .map(diagnosis::node)
+                .filter(node ->
+                        node != null && !node.condition().responds() && node.condition() != NodeCondition.UNKNOWN)
+                .map(NodeDiagnosis::name)
+                .toList();
         if (!names.isEmpty()) {
             printProblem(group.name() + " can't move its replicas yet: " + String.join(", ", names)
                     + (names.size() == 1
@@ -118,47 +121,6 @@ final class StatusSummaryPrinter {
                             : ", which should get replicas, do not respond. Start them")
                     + ", or leave out such nodes: kvctl rebalance --without " + String.join(",", names));
         }
-    }
-
-    /**
-     * Returns the unresponsive nodes that block a move of the group's replicas, or an empty list if there are none.
-     * These nodes are due to receive replicas that other nodes hold in the meantime.
-     *
-     * <p>No node reports which members are new, so this is a heuristic. It assumes one new member for each departing
-     * one, subtracts those that are already copying, and picks the unresponsive members with the lowest match index at
-     * the leader.
-     */
-    private List<String> findNodesBlockingReplicaMove(ShardMap.Group group) {
-        ClusterView.Node leader = view.leader(group.groupId());
-        if (leader == null) {
-            return List.of();
-        }
-        Map<Integer, Long> matchIndexes = leader.replica(group.groupId()).peers().stream()
-                .collect(Collectors.toMap(NodeStatus.Peer::nodeId, NodeStatus.Peer::matchIndex));
-        long leaving = view.nodes().stream()
-                .filter(node -> !group.nodeIds().contains(node.info().nodeId()))
-                .filter(node -> node.replica(group.groupId()) != null
-                        || matchIndexes.containsKey(node.info().nodeId()))
-                .count();
-        long copying = view.nodes().stream()
-                .filter(node ->
-                        node.isUp() && group.nodeIds().contains(node.info().nodeId()))
-                .map(node -> node.replica(group.groupId()))
-                .filter(replica -> replica == null || replica.is(Role.LEARNER))
-                .count();
-        List<ClusterView.Node> down = view.nodes().stream()
-                .filter(node ->
-                        !node.isUp() && group.nodeIds().contains(node.info().nodeId()))
-                .sorted(Comparator.comparing(
-                        node -> matchIndexes.getOrDefault(node.info().nodeId(), -1L)))
-                .toList();
-        long unknown = down.stream()
-                .filter(node -> !matchIndexes.containsKey(node.info().nodeId()))
-                .count();
-        return down.stream()
-                .limit(leaving == 0 ? 0 : Math.max(unknown, leaving - copying))
-                .map(node -> node.info().name())
-                .toList();
     }
 
     private void printDivergedReplicas(ShardMap.Group group) {

@@ -127,6 +127,10 @@ final class AvailabilityText {
                 ? "no group has a majority"
                 : (isAll ? groupNames(broken) : broken.size() == 1 ? "it" : "they")
                         + (broken.size() == 1 ? " has" : " have") + " no majority";
+        if (isFull && diagnosis.network().hasBlockedLinks()) {
+            // Another member might reach one.
+            subject = broken.size() == 1 ? "the leader reaches no majority" : "the leaders reach no majority";
+        }
         return (isFull ? "Writes" : "Reads and writes") + (isPrediction ? " will fail" : " fail") + forKeysOf(broken)
                 + ": " + text.describeMissingMembers(broken) + ", so " + subject + (isFull ? " with space." : ".");
     }
@@ -175,7 +179,7 @@ final class AvailabilityText {
                 }))
                 .map(DiagnosisText::faultName)
                 .toList();
-        return names.isEmpty() ? "a fault" : list(names, "and");
+        return names.isEmpty() ? "the faults together" : list(names, "and");
     }
 
     /** Continues "All keys are available" with the failures that the groups tolerate, if that is known. */
@@ -218,7 +222,9 @@ final class AvailabilityText {
                                 group.working().size() == working.size() && working.containsAll(group.working()))) {
             return ", because " + text.nodeNames(working, "and") + " are a majority";
         }
-        String reason = ", because every group keeps a majority";
+        boolean isAnyUnsure =
+                diagnosis.groups().stream().anyMatch(group -> group.needsRepair() || group.state() == State.UNKNOWN);
+        String reason = ", because every group" + (isAnyUnsure ? " with keys" : "") + " keeps a majority";
         return servers.size() > MAX_LISTED_MAJORITIES || diagnosis.sides().size() < 2
                 ? reason
                 : reason + ": "

@@ -146,7 +146,7 @@ public final class DiagnosisText {
                                                         .map(NodeDiagnosis::name)
                                                         .toList(),
                                                 "and")
-                                : subjectAndVerb(nodes, "is", "are") + condition.word()));
+                                : subjectAndVerb(nodes, "is", "are") + condition.word() + describePartialCut(nodes)));
         // A member that is up but recovering, or that could not win an election, has no condition of its own.
         if (clauses.isEmpty()) {
             return "too few replicas are up to date";
@@ -155,13 +155,29 @@ public final class DiagnosisText {
         return needsCommas ? String.join(", and ", clauses) : list(clauses, "and");
     }
 
+    /** Continues "is cut off" with the peers, for nodes that are up because they serve other groups. */
+    private String describePartialCut(List<NodeDiagnosis> nodes) {
+        List<Integer> peers = nodes.get(0).unreachablePeers().stream()
+                .filter(peer ->
+                        nodes.stream().allMatch(node -> node.unreachablePeers().contains(peer)))
+                .toList();
+        boolean isPartial =
+                nodes.stream().anyMatch(node -> diagnosis.node(node.nodeId()).condition() == NodeCondition.UP);
+        return !isPartial ? "" : " from " + (peers.isEmpty() ? "some nodes" : nodeNames(peers, "and"));
+    }
+
     /** Returns the commands that let the groups accept writes again, as a hint, or null if none is known. */
     public @Nullable String remedyHint(Collection<GroupDiagnosis> broken) {
         List<String> commands = diagnosis.remediesFor(broken).stream()
                 .limit(MAX_LISTED_REMEDIES)
                 .map(this::quoteCommand)
                 .toList();
-        return commands.isEmpty() ? null : list(commands, "or") + " restores the majority.";
+        // A paused node keeps its own faults, and cannot report them.
+        boolean resumes = commands.stream().anyMatch(each -> each.startsWith("'" + command("resume ")));
+        return commands.isEmpty()
+                ? null
+                : list(commands, "or") + " restores the majority"
+                        + (resumes ? ", unless the pause hides a fault." : ".");
     }
 
     /** Returns a command as the user would type it. */

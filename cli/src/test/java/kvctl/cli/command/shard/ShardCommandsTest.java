@@ -508,8 +508,8 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         cluster.steering = new ShardMap.Steering(false, 4 << 20);
         kv.run("migrations");
         assertThat(kv.err())
-                .isEqualTo("No shard is moving; configuration 4 is complete.\nEach group copies at most 4 MiB/s; "
-                        + "kvctl migrate throttle off lifts the limit.\n");
+                .isEqualTo("No shard is moving in configuration 4; kvctl status shows the moves of replicas.\n"
+                        + "Each group copies at most 4 MiB/s; " + "kvctl migrate throttle off lifts the limit.\n");
     }
 
     @Test
@@ -535,9 +535,9 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         kv.simulatePipes();
         assertError(2, "'kvctl migrate' needs a subcommand.", "migrate");
         assertError(2, "Unknown command 'halt'.", "migrate", "halt");
-        assertThat(kv.err()).contains("hint: kvctl help migrate");
+        assertThat(kv.err()).contains("To learn more: kvctl help migrate");
         assertError(2, "Too many arguments for 'shards': '3'.", "shards", "3");
-        assertThat(kv.err()).contains("hint: kvctl help shards");
+        assertThat(kv.err()).contains("To learn more: kvctl help shards");
         assertThat(kv.run("migrate", "throttle", "--help")).isZero();
         assertThat(kv.out()).contains("Examples:", "kvctl migrate throttle off");
     }

@@ -58,7 +58,8 @@ final class FailureDomainStatusTest {
                     List.of(),
                     isSlow,
                     List.of(),
-                    tasks);
+                    tasks,
+                    List.of());
             nodes.add(
                     down.contains(node.name())
                             ? new ClusterView.Node(node, null, KvClient.failure(new IOException("refused")))

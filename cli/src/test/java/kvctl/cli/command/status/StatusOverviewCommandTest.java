@@ -187,8 +187,8 @@ final class StatusOverviewCommandTest {
         List<ShardMap.Node> mapNodes = new ArrayList<>(NODES);
         mapNodes.add(new ShardMap.Node(4, "n4", "127.0.0.1", 7104));
         KvException unreachable = KvClient.failure(new IOException("refused"));
-        List<NodeStatus.Peer> peers = List.of(
-                new NodeStatus.Peer(2, 5, false), new NodeStatus.Peer(3, 9, true), new NodeStatus.Peer(4, 0, true));
+        List<NodeStatus.Peer> peers = new ArrayList<>(List.of(
+                new NodeStatus.Peer(2, 5, false), new NodeStatus.Peer(3, 9, true), new NodeStatus.Peer(4, 0, true)));
         List<ClusterView.Node> nodes = new ArrayList<>();
         for (String role : new String[] {"leader", null, "follower", "learner"}) {
             ShardMap.Node mapNode = mapNodes.get(nodes.size());
@@ -205,6 +205,10 @@ final class StatusOverviewCommandTest {
         assertThat(renderStatus(new ClusterView(map, nodes), OutputFormat.TABLE))
                 .doesNotContain("can't move its replicas yet");
         nodes.set(3, new ClusterView.Node(mapNodes.get(3), null, unreachable));
+        assertThat(renderStatus(new ClusterView(map, nodes), OutputFormat.TABLE))
+                .as("the leader still reaches n4")
+                .doesNotContain("can't move its replicas yet");
+        peers.set(2, new NodeStatus.Peer(4, 0, false));
         assertThat(renderStatus(new ClusterView(map, nodes), OutputFormat.TABLE))
                 .endsWith("\ng1 can't move its replicas yet: n4, which should get a replica, does not respond. Start "
                         + "it, or leave out such nodes: kvctl rebalance --without n4\n");

@@ -37,6 +37,11 @@ final class BrokenCluster implements AutoCloseable {
         NETWORK_FAILURE,
         SLOW_MOTION,
         REPLICA_MOVE,
+        REPLICA_FOR_DEAD_NODE,
+        GROUP_WITHOUT_SHARDS,
+        FULL_DISK_BEHIND_CUT,
+        FAULT_ON_PAUSED_NODE,
+        FAULT_AFTER_HAND_OVER,
         DISJOINT_GROUPS,
         OVERLAPPING_GROUPS,
         MOVE_AFTER_FAULT
@@ -64,9 +69,6 @@ final class BrokenCluster implements AutoCloseable {
     private final SplittableRandom random;
     private final List<String> nodes;
 
-    /** The nodes that enforce a fault alone, so that no other node can report it while they are paused. */
-    private final Set<String> withOwnFaults = new TreeSet<>();
-
     private boolean hasBrokenLinks;
 
     BrokenCluster(long seed, Path home) {
@@ -84,6 +86,9 @@ final class BrokenCluster implements AutoCloseable {
             run("migrate pause --at " + phase.word());
             moveShard();
             kvctl.cluster().runFor(random.nextInt(1_500));
+        }
+        if (move > 4) {
+            createCompoundSituation(hasMoreGroups);
         }
         for (int faults = random.nextInt(12) == 0 ? 0 : 1 + random.nextInt(3); faults > 0; faults--) {
             if (move == 3 && faults == 1 && count > 3) {
@@ -112,6 +117,45 @@ final class BrokenCluster implements AutoCloseable {
             run("join g" + group + " " + String.join(" ", members) + " --wait").assertSuccess();
         }
         return groups > 1;
+    }
+
+    /** Creates one of the situations into which independent faults rarely combine. */
+    private void createCompoundSituation(boolean hasMoreGroups) {
+        ShardMap.Group group = pickOne(kvctl.diagnose().map().dataGroups());
+        String member = "n" + pickOne(group.nodeIds());
+        List<String> shuffled = pick(nodes.size());
+        String outsider = shuffled.stream()
+                .filter(node -> !group.nodeIds().contains(id(node)))
+                .findFirst()
+                .orElse(null);
+        int choice = random.nextInt(7);
+        if (choice < 2 && outsider != null) {
+            run("kill " + outsider);
+            run("replica " + (choice == 0 ? "add " + group.name() : "move " + group.name() + " " + member) + " "
+                    + outsider + " --no-wait");
+            kvctl.cluster().runFor(1_000);
+            inject(Situation.REPLICA_FOR_DEAD_NODE, "kill " + member);
+        } else if (choice == 2) {
+            run("migrate pause");
+            run("join g4 " + member + " --no-wait");
+            inject(Situation.GROUP_WITHOUT_SHARDS, "kill " + member);
+        } else if (choice == 3) {
+            int side = (nodes.size() - 1) / 2;
+            run("cut " + String.join(",", shuffled.subList(0, side)) + " "
+                    + String.join(",", shuffled.subList(side, 2 * side)));
+            kvctl.cluster().runFor(SETTLE_MS / 2);
+            int leaderId = kvctl.diagnose().group(group.groupId()).leaderId();
+            String full = leaderId != 0 && random.nextBoolean() ? "n" + leaderId : member;
+            inject(Situation.FULL_DISK_BEHIND_CUT, "disk " + full + " full");
+        } else if (choice == 4) {
+            run("disk " + member + " full");
+            inject(Situation.FAULT_ON_PAUSED_NODE, "pause " + member);
+        } else if (choice == 5 && hasMoreGroups) {
+            run("migrate pause --at " + MigrationPhase.HAND_OVER.word());
+            moveShard();
+            kvctl.cluster().runFor(1_500);
+            inject(Situation.FAULT_AFTER_HAND_OVER, "isolate " + member);
+        }
     }
 
     private void moveShard() {
@@ -190,7 +234,7 @@ final class BrokenCluster implements AutoCloseable {
 
     /** Returns whether a node is paused and the observer cannot know that. */
     boolean hasSilentNodes() {
-        return !observer.equals(kvctl) && ingredients.contains(Situation.PAUSED_NODE);
+        return !observer.equals(kvctl) && nodes.stream().anyMatch(node -> stateOf(node) == NodeRun.State.PAUSED);
     }
 
     void repairLinks() {
@@ -207,7 +251,7 @@ final class BrokenCluster implements AutoCloseable {
         }
         switch (random.nextInt(24)) {
             case 0, 1, 2 -> inject(Situation.KILLED_NODE, "kill " + node);
-            case 3 -> inject(withOwnFaults.contains(node) ? null : Situation.PAUSED_NODE, "pause " + node);
+            case 3 -> inject(Situation.PAUSED_NODE, "pause " + node);
             case 4 -> inject(Situation.ISOLATION, "isolate " + node);
             case 5, 6, 7 -> inject(Situation.PARTITION, "partition '" + randomSides() + "'");
             case 8 -> breakLinks(random.nextBoolean() ? two.subList(0, 1) : two);
@@ -222,7 +266,7 @@ final class BrokenCluster implements AutoCloseable {
         String link =
                 pickOne(List.of(node, node, "all", node + "-" + two.get(1), node + ">" + two.get(1), node + ">all"));
         String target = random.nextInt(3) == 0 && isRunning(two.get(1)) ? String.join(",", two) : node;
-        withOwnFaults.addAll(link.equals("all") ? nodes : two);
+
         ingredients.add(kind);
         SimulatedShell.CommandResult result = run(pickOne(FaultCommands.of(kind))
                 .replace("LINK", "'" + link + "'")
@@ -232,12 +276,10 @@ final class BrokenCluster implements AutoCloseable {
         predict();
     }
 
-    private void inject(@Nullable Situation situation, String line) {
-        if (situation != null) {
-            ingredients.add(situation);
-            run(line);
-            predict();
-        }
+    private void inject(Situation situation, String line) {
+        ingredients.add(situation);
+        run(line);
+        predict();
     }
 
     /** Records the sentence that a fault command prints, which the emulated process commands leave out. */

@@ -114,6 +114,7 @@ class DiagnosisTruthTest {
         cluster.transcript.append(probe).append('\n');
         Promises promises = new Promises(cluster, map, probe);
         views.forEach(promises::checkText);
+        new SideStatements(cluster, probe).check(views);
         promises.checkStatusJson(json);
         canLoseMetrics.forEach((groupId, canLose) -> promises.checkCanLose("the metric", groupId, canLose));
         checkCausesAreMentioned(diagnosis, views);
@@ -166,7 +167,7 @@ class DiagnosisTruthTest {
             for (ShardMap.Group group : truth.map().groups()) {
                 highest.merge(
                         group.groupId(),
-                        GroupDiagnosis.of(group, truth.map(), reached, faults).margin(),
+                        GroupDiagnosis.of(group, truth.map(), reached, faults).marginSeenBy(own.nodeId()),
                         Math::max);
             }
         }
@@ -183,7 +184,7 @@ class DiagnosisTruthTest {
             }
         }
         if (diagnosis.map().moves() > 0) {
-            assertThat(status).containsPattern("move of shard 0");
+            assertThat(status).containsPattern("move of (shard|\\d+ shards)");
             assertThat(views.get("migrations")).doesNotContain("its turn");
         }
         if (!cluster.hasBrokenLinks()) {
@@ -227,9 +228,18 @@ class DiagnosisTruthTest {
         Diagnosis after = cluster.kvctl.diagnose();
         // A failure of the network cannot be seen behind a fault on the same link, or while one end is down.
         boolean hasRevealedFailure = cluster.hasBrokenLinks() && countBrokenLinks(after) > countBrokenLinks(before);
-        if (after.map().taker(shard) == null && !hasRevealedFailure) {
+        boolean wasQualified = failure.err().replaceAll("\\s+", " ").contains("unless the pause hides")
+                && remedy.startsWith("resume")
+                && countRules(after) > countRules(before);
+        if (after.map().taker(shard) == null && !hasRevealedFailure && !wasQualified) {
             assertThat(retry.code()).as("exit code of a put after '%s'", remedy).isZero();
         }
+    }
+
+    private static int countRules(Diagnosis diagnosis) {
+        return diagnosis.faults().stream()
+                .mapToInt(fault -> fault.rules().size())
+                .sum();
     }
 
     private static long countBrokenLinks(Diagnosis diagnosis) {

@@ -150,7 +150,8 @@ final class Promises {
                         .toList()
                 : List.of(noTolerance.group(1));
         cluster.run("kill " + String.join(" ", victims));
-        cluster.kvctl.cluster().runFor(BrokenCluster.SETTLE_MS / 2);
+        boolean isSlow = cluster.ingredients.contains(BrokenCluster.Situation.SLOW_MOTION);
+        cluster.kvctl.cluster().runFor(BrokenCluster.SETTLE_MS / (isSlow ? 1 : 2));
         List<Integer> failedPuts = ShardProbe.run(cluster.kvctl.cluster()).failedPuts();
         assertThat(probe.failedPuts().containsAll(failedPuts))
                 .as(

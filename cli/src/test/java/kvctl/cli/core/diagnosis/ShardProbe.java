@@ -36,7 +36,8 @@ record ShardProbe(List<Integer> failedPuts, List<Integer> failedGets) {
                 .toList();
         cluster.await(CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new)), 2 * TIMEOUT_MS);
         return IntStream.range(0, shards)
-                .filter(shard -> results.get(shard).isCompletedExceptionally())
+                .filter(shard ->
+                        !results.get(shard).isDone() || results.get(shard).isCompletedExceptionally())
                 .boxed()
                 .toList();
     }
