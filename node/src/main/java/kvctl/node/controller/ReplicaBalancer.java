@@ -50,10 +50,10 @@ final class ReplicaBalancer {
         ReplicaBalancer balancer = new ReplicaBalancer(current, nodeIds, domains);
         current.forEach((groupId, hosts) -> balancer.addReplicasUpTo(
                 balancer.groups.get(groupId), Math.min(nodeIds.size(), Math.max(MIN_REPLICAS, hosts.size()))));
-        balancer.groups.values().forEach(balancer::spreadOverDomains);
-        while (balancer.evenOutNodes()) {
-            // The moves of one pass may have made others possible.
-        }
+        // The moves of one pass may have made others possible.
+        do {
+            balancer.groups.values().forEach(hosts -> domains.spread(hosts, balancer.load));
+        } while (balancer.evenOutNodes());
         balancer.groups.values().forEach(Collections::sort);
         return balancer.groups;
     }
@@ -63,21 +63,6 @@ final class ReplicaBalancer {
             int next = domains.chooseNode(hosts, load);
             hosts.add(next);
             load.merge(next, 1, Integer::sum);
-        }
-    }
-
-    /** Moves replicas out of the domains that have the most of them, as long as a node in an emptier one is free. */
-    private void spreadOverDomains(List<Integer> hosts) {
-        while (hosts.size() < load.size()) {
-            int to = domains.chooseNode(hosts, load);
-            int from = Collections.max(
-                    hosts,
-                    Comparator.comparing((Integer nodeId) -> domains.countInDomainOf(nodeId, hosts))
-                            .thenComparing(load::get));
-            if (domains.countInDomainOf(from, hosts) - domains.countInDomainOf(to, hosts) <= 1) {
-                return;
-            }
-            moveReplica(hosts, from, to);
         }
     }
 

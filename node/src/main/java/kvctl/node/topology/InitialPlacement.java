@@ -45,7 +45,7 @@ final class InitialPlacement {
     }
 
     private List<Integer> spread(int size, Map<Integer, Integer> counts) {
-        FailureDomains domains = FailureDomains.of(nodes);
+        FailureDomains domains = FailureDomains.forInitialPlacement(nodes);
         List<Integer> members = new ArrayList<>();
         while (members.size() < size) {
             int next = domains.chooseNode(members, counts);

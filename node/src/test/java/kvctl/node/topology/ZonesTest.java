@@ -78,4 +78,15 @@ class ZonesTest {
 
         assertThat(topology.isOnOneMachine()).isEqualTo(isOneMachine);
     }
+
+    @Test
+    void nodeWithoutZoneIsInItsHostsZoneExceptForTheInitialGroups() {
+        Topology topology = Topology.parse(
+                "t", "nodes: {n1: {host: x, zone: a}, n2: {host: x}, n3: {host: y, zone: b}, n4: {host: z, zone: c}}");
+        FailureDomains domains = FailureDomains.of(topology.shardMap().nodes());
+
+        assertThat(topology.controller()).containsExactly(1, 2, 3);
+        assertThat(topology.groups()).map(Topology.Group::nodeIds).containsExactly(List.of(1, 2, 3), List.of(1, 2, 4));
+        assertThat(domains.domainOf(2)).isEqualTo(domains.domainOf(1));
+    }
 }

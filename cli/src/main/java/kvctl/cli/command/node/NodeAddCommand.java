@@ -23,6 +23,7 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.process.LogTail;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.cluster.process.NodeProcessManager;
+import kvctl.node.topology.FailureDomains;
 import kvctl.node.topology.NameConflicts;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
@@ -159,7 +160,11 @@ public final class NodeAddCommand implements Callable<Integer> {
         boolean hasZones = map.nodes().stream().anyMatch(node -> !node.zone().isEmpty());
         for (ShardMap.Node node : map.nodes()) {
             if (hasZones && node.zone().isEmpty() && names.contains(node.name())) {
-                shell.printInfo("Unlike other nodes, " + node.name() + " has no zone, so its host counts as one."
+                FailureDomains.Domain domain = FailureDomains.of(map.nodes()).domainOf(node.nodeId());
+                String effect = domain.kind() == FailureDomains.Kind.ZONE
+                        ? "it counts as part of its host's zone " + domain.name()
+                        : "its host counts as one";
+                shell.printInfo("Unlike other nodes, " + node.name() + " has no zone, so " + effect + "."
                         + " --zone NAME, or 'zone' in the topology, sets it.");
             }
         }

@@ -82,7 +82,7 @@ final class StatusJsonEncoder {
 
     private static void writeFailureDomains(JsonWriter json, DomainDiagnosis domains) {
         json.beginContainer("failure_domains", '[');
-        for (FailureDomains.Domain domain : domains.zonesAndHosts()) {
+        for (FailureDomains.Domain domain : domains.assessedDomains()) {
             json.beginContainer('{').writeField("kind", DomainDiagnosis.kindOf(domain));
             json.writeField("name", domain.name());
             json.writeStringsField("needed_by", domains.groupsThatNeed(domain)).endContainer('}');

@@ -1,7 +1,10 @@
 package kvctl.cli.core.diagnosis;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.FailureDomains;
 import kvctl.node.topology.FailureDomains.Domain;
@@ -20,7 +23,16 @@ public final class DomainDiagnosis {
 
     /** Returns the zones and hosts that are failure domains. There are none on one host, or for external programs. */
     public List<Domain> zonesAndHosts() {
-        return domains.domains().stream()
+        return retainZonesAndHosts(domains.domains());
+    }
+
+    /** Returns the zones and hosts whose loss is assessed, which include the hosts that have several zones. */
+    public List<Domain> assessedDomains() {
+        return retainZonesAndHosts(domains.domainsAndSpanningHosts());
+    }
+
+    private List<Domain> retainZonesAndHosts(List<Domain> all) {
+        return all.stream()
                 .filter(domain -> domain.kind() != FailureDomains.Kind.NODE
                         && !diagnosis.map().isOfPrograms())
                 .toList();
@@ -34,20 +46,14 @@ public final class DomainDiagnosis {
     public List<String> groupsThatNeed(Domain domain) {
         return diagnosis.groups().stream()
                 .filter(group -> !group.needsRepair()
-                        && 2 * (group.working().size() - countIn(domain, group.working()))
+                        && 2 * (group.working().size() - domains.countLostWith(domain, group.working()))
                                 <= group.members().size())
                 .map(GroupDiagnosis::name)
                 .toList();
     }
 
-    private long countIn(Domain domain, List<Integer> nodeIds) {
-        return nodeIds.stream()
-                .filter(id -> domain.equals(domains.domainOf(id)))
-                .count();
-    }
-
     public boolean survivesAnyLoss() {
-        return zonesAndHosts().stream()
+        return assessedDomains().stream()
                 .allMatch(domain -> groupsThatNeed(domain).isEmpty());
     }
 
@@ -62,12 +68,12 @@ public final class DomainDiagnosis {
                 .anyMatch(group -> group.working().size() < group.members().size());
         String loss = isDegraded ? "the additional loss of " : "the loss of ";
         if (survivesAnyLoss()) {
-            return "The cluster would survive " + loss + "any one " + commonKind() + ".";
+            return "The cluster would survive " + loss + "any one " + commonKind(zonesAndHosts()) + ".";
         }
-        if (isDegraded && !domains.isAnyShared() && commonKind().equals("host")) {
+        if (isDegraded && !domains.isAnyShared() && commonKind(zonesAndHosts()).equals("host")) {
             return null; // With one node per host, the sentence on availability names the same nodes.
         }
-        List<Domain> needed = zonesAndHosts().stream()
+        List<Domain> needed = assessedDomains().stream()
                 .filter(domain -> !groupsThatNeed(domain).isEmpty())
                 .toList();
         List<String> clauses = DiagnosisText.groupBy(needed, this::groupsThatNeed).entrySet().stream()
@@ -88,32 +94,37 @@ public final class DomainDiagnosis {
     /** Returns the remedy for groups that need a domain even if all nodes work, or null if there are none. */
     public @Nullable String remedy(DiagnosisText text) {
         List<ShardMap.Group> concentrated = diagnosis.map().groups().stream()
-                .filter(group -> zonesAndHosts().stream()
-                        .anyMatch(domain -> 2 * countIn(domain, group.nodeIds())
-                                >= group.nodeIds().size()))
+                .filter(group -> !retainZonesAndHosts(domains.domainsNeededBy(group.nodeIds())).isEmpty())
                 .toList();
         if (concentrated.isEmpty()) {
             return null;
         }
-        return concentrated.stream().anyMatch(this::canBeSpread)
-                ? text.quoteCommand("rebalance") + " spreads the replicas."
-                : "It needs more " + commonKind() + "s.";
+        List<Domain> stillNeeded = new ArrayList<>();
+        for (ShardMap.Group group : concentrated) {
+            List<Domain> needed = domains.domainsNeededBy(nodeIdsAfterRebalance(group));
+            if (needed.isEmpty()) {
+                return text.quoteCommand("rebalance") + " spreads the replicas.";
+            }
+            stillNeeded.addAll(needed);
+        }
+        return "It needs more " + commonKind(stillNeeded) + "s.";
     }
 
-    /** Returns whether a group fits into the domains with a minority in each. A rebalance first grows a small group. */
-    private boolean canBeSpread(ShardMap.Group group) {
-        int size =
-                Math.max(GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE, group.nodeIds().size());
-        int capacity = domains.domains().stream()
-                .mapToInt(domain ->
-                        Math.min((size - 1) / 2, domains.nodeIdsIn(domain).size()))
-                .sum();
-        return capacity >= size;
+    /** Returns the nodes that a rebalance would give a group, ignoring their load. It first grows a small group. */
+    private List<Integer> nodeIdsAfterRebalance(ShardMap.Group group) {
+        Map<Integer, Integer> loads = new TreeMap<>();
+        diagnosis.map().nodes().forEach(node -> loads.put(node.nodeId(), 0));
+        List<Integer> members = new ArrayList<>(group.nodeIds());
+        members.retainAll(loads.keySet());
+        while (members.size() < Math.min(GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE, loads.size())) {
+            members.add(domains.chooseNode(members, loads));
+        }
+        domains.spread(members, loads);
+        return members;
     }
 
-    private String commonKind() {
-        List<String> kinds =
-                zonesAndHosts().stream().map(DomainDiagnosis::kindOf).distinct().toList();
+    private static String commonKind(List<Domain> all) {
+        List<String> kinds = all.stream().map(DomainDiagnosis::kindOf).distinct().toList();
         return kinds.size() == 1 ? kinds.get(0) : "failure domain";
     }
 

@@ -182,4 +182,16 @@ final class FailureDomainStatusTest {
         assertThat(liveSummary("nodes: 3")).containsExactly(sentence);
         assertThat(status("nodes: 3", OutputFormat.JSON)).containsOnlyOnce("\"slow_disk\":true");
     }
+
+    @Test
+    void zonesDoNotHideHostWithMajority() {
+        String nodes = "nodes: {n1: {host: x, zone: a}, n2: {host: x%s}, n3: {host: y, zone: c}%s}";
+        assertThat(status(nodes.formatted("", ""))).contains("not survive the loss of zone a");
+        assertThat(status(nodes.formatted(", zone: b", "")))
+                .contains("not survive the loss of host x (needed by every group). It needs more hosts.");
+        assertThat(status(nodes.formatted(", zone: b", ""), OutputFormat.JSON))
+                .contains("{\"kind\":\"host\",\"name\":\"x\",\"needed_by\":[\"controller\",");
+        assertThat(status(nodes.formatted(", zone: b", ", n4: {host: z, zone: b}")))
+                .contains("not survive the loss of host x", "'kvctl rebalance' spreads the replicas.");
+    }
 }
