@@ -15,6 +15,7 @@ import kvctl.cli.command.launch.PortReservation;
 import kvctl.cli.command.launch.StartupProgressPrinter;
 import kvctl.cli.command.topology.TopologyDiff;
 import kvctl.cli.command.topology.UnappliedChanges;
+import kvctl.cli.core.diagnosis.DomainLossWarning;
 import kvctl.cli.core.diagnosis.IdleNodes;
 import kvctl.cli.core.options.TildeExpansion;
 import kvctl.cli.core.output.Column;
@@ -285,7 +286,7 @@ final class ClusterUpCommand implements Callable<Integer> {
                 : shell.errorReporter().report(appendNodesKeepRunningNote(boot.readinessError()));
         if (code == 0) {
             printResult(plan, boot.dataGroupCount(), readyMs);
-            reportIdleNodes(
+            reportPlacement(
                     plan.dir(),
                     plan.existing() ? boot.reportedMap() : plan.topology().shardMap());
         }
@@ -327,7 +328,7 @@ final class ClusterUpCommand implements Callable<Integer> {
             int code = diff.apply(shell, commands, waitMs);
             if (code == 0) {
                 long timeoutMs = shell.settings().requestTimeoutMs();
-                reportIdleNodes(
+                reportPlacement(
                         diff.dir(),
                         Survey.of(diff.dir(), diff.dir().endpoints().nodes(), timeoutMs)
                                 .map());
@@ -338,9 +339,15 @@ final class ClusterUpCommand implements Callable<Integer> {
         }
     }
 
-    private void reportIdleNodes(ClusterDir dir, @Nullable ShardMap map) {
-        IdleNodes idle = map == null ? null : IdleNodes.of(map);
-        if (idle != null && !idle.names().isEmpty()) {
+    private void reportPlacement(ClusterDir dir, @Nullable ShardMap map) {
+        if (map == null || map.isOfPrograms()) {
+            return;
+        }
+        DomainLossWarning warning = new DomainLossWarning(map);
+        map.groups().forEach(group -> warning.addGroup(group.name(), List.of(), group.nodeIds()));
+        warning.lines().forEach(shell::printInfo);
+        IdleNodes idle = IdleNodes.of(map);
+        if (!idle.names().isEmpty()) {
             idle.format("kvctl" + formatClusterOption(dir)).forEach(shell::printInfo);
         }
     }
