@@ -8,6 +8,7 @@ import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.shell.ClusterSelection;
+import kvctl.cli.core.shell.ReplicaChange;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
@@ -192,9 +193,17 @@ final class LocalMembershipManager {
 
     /** Rebalances the replicas across all nodes except the excluded ones, and waits until they are in place. */
     static void rebalanceAndWait(Shell shell, String commandName, List<Integer> excludedNodeIds) {
-        Response.Reconfigured response =
-                shell.connection().admin().reconfigure(commandName, new Change.Spread(excludedNodeIds), 0);
+        moveReplicasAndWait(shell, commandName, new Change.Spread(excludedNodeIds), 0)
+                .requireNotSuperseded();
+    }
+
+    /** Commits a change of replicas, and waits until no replica is moving. */
+    static ReplicaChange moveReplicasAndWait(Shell shell, String commandName, Change change, long expectedNumber) {
+        ShardMap previousMap = shell.connection().shardMap();
+        Response.Reconfigured response = shell.connection().admin().reconfigure(commandName, change, expectedNumber);
         shell.printInfo(response.why());
+        ReplicaChange committed = ReplicaChange.ofAllGroups(shell, previousMap, response);
+        committed.warnIfToleranceIsLost();
         boolean reported = false;
         while (shell.connection()
                         .admin()
@@ -203,6 +212,7 @@ final class LocalMembershipManager {
                 > 0) {
             reported = reportUnresponsiveNodes(shell);
         }
+        return committed;
     }
 
     /**

@@ -9,6 +9,7 @@ import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.ReplicaChange;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.view.Time;
@@ -92,7 +93,7 @@ final class ReconfigurationRunner {
         ShardMap map = shell.connection().shardMap();
         Response.Reconfigured result = planOrCommitChange(shell, commandName + " " + args, change, number);
         if (plan || isReplicaChange(change) || !shell.isTableOutput()) {
-            return reportResult(shell, commandName, result, isReplicaChange(change));
+            return reportResult(shell, commandName, result, map, isReplicaChange(change));
         }
         narrateChange(shell, result, map);
         return 0;
@@ -107,6 +108,7 @@ final class ReconfigurationRunner {
             return submit(shell, "rebalance", args, change, true);
         }
         LeaderBalancer leaders = new LeaderBalancer(shell);
+        ShardMap map = connection.shardMap();
         boolean wasMoving = connection.admin().fetchShardConfiguration(0).movesLeft() > 0;
         Response.Reconfigured result =
                 planOrCommitChange(shell, "rebalance " + args, change, expectedNumber == null ? 0 : expectedNumber);
@@ -115,7 +117,7 @@ final class ReconfigurationRunner {
             String why = wasMoving ? "The replicas are already moving." : "Only leaders need to move.";
             result = new Response.Reconfigured(result.before(), result.after(), why);
         }
-        reportResult(shell, "rebalance", result, true);
+        reportResult(shell, "rebalance", result, map, true);
         boolean replicasMove = wasMoving || !isUnchanged;
         if (replicasMove && (plan || !waits(shell))) {
             shell.printInfo("The leaders spread by themselves once the replicas are in place.");
@@ -154,7 +156,7 @@ final class ReconfigurationRunner {
                 map = next;
             }
         }
-        return reportResult(shell, commandName, result, true);
+        return reportResult(shell, commandName, result, map, true);
     }
 
     /**
@@ -163,7 +165,8 @@ final class ReconfigurationRunner {
      */
     int reportAlreadyApplied(Shell shell, String commandName, Configuration current) {
         validateOptions();
-        return reportResult(shell, commandName, new Response.Reconfigured(current, current, ALREADY_DONE), true);
+        ShardMap map = shell.connection().shardMap();
+        return reportResult(shell, commandName, new Response.Reconfigured(current, current, ALREADY_DONE), map, true);
     }
 
     /**
@@ -193,14 +196,21 @@ final class ReconfigurationRunner {
                 : connection.admin().reconfigure(description, change, number);
     }
 
-    private int reportResult(Shell shell, String commandName, Response.Reconfigured result, boolean replicaChange) {
+    private int reportResult(
+            Shell shell, String commandName, Response.Reconfigured result, ShardMap previousMap, boolean replicaChange) {
         if (plan) {
-            return replicaChange ? printReplicaPlan(shell, result) : printMigrationPlan(shell, result);
+            int exitCode = replicaChange ? printReplicaPlan(shell, result) : printMigrationPlan(shell, result);
+            ReplicaChange.ofDataGroups(shell, previousMap, result).warnIfToleranceIsLost();
+            return exitCode;
         }
         printCommittedChange(shell, commandName, result, replicaChange);
+        ReplicaChange change = replicaChange
+                ? ReplicaChange.ofAllGroups(shell, previousMap, result)
+                : ReplicaChange.ofDataGroups(shell, previousMap, result);
+        change.warnIfToleranceIsLost();
         int moves = result.before().movesTo(result.after()).size();
         if (waits(shell) && replicaChange) {
-            awaitReplicaPlacement(shell);
+            awaitReplicaPlacement(shell, change);
         } else if (waits(shell) && moves > 0) {
             shell.printInfo(formatShardCount(moves) + " moved in "
                     + new MigrationProgress(shell, result).displayUntilComplete());
@@ -219,6 +229,7 @@ final class ReconfigurationRunner {
         List<Configuration.Move> moves = result.before().movesTo(result.after());
         String prefix = shell.isRepl() ? "" : shell.settings().commandPrefix() + " ";
         printWrapped(shell, text.effect());
+        ReplicaChange.ofDataGroups(shell, map, result).warnIfToleranceIsLost();
         if (!moves.isEmpty() && waits(shell)) {
             String time = new MigrationProgress(shell, result).displayUntilComplete();
             printWrapped(
@@ -263,7 +274,7 @@ final class ReconfigurationRunner {
     }
 
     /** Waits until every group has its assigned replicas and all of them are voters. */
-    private static void awaitReplicaPlacement(Shell shell) {
+    private static void awaitReplicaPlacement(Shell shell, ReplicaChange change) {
         long startNs = shell.clock().nowNs();
         int remaining = -1;
         while (remaining != 0) {
@@ -274,6 +285,7 @@ final class ReconfigurationRunner {
                         + (remaining == 1 ? " is still copying" : " are still copying") + " data to other nodes");
             }
         }
+        change.requireNotSuperseded();
         shell.printInfo("All replicas are in place after "
                 + Durations.format((shell.clock().nowNs() - startNs) / 1_000_000));
     }
