@@ -74,6 +74,11 @@ public final class SimulatedShell implements AutoCloseable {
         return new SimulatedShell(seed, nodes, home, true);
     }
 
+    /** Starts a simulated cluster with one node for each entry of {@code zones}, and a CLI session for it. */
+    public static SimulatedShell withZones(long seed, List<String> zones, Path home) {
+        return new SimulatedShell(new SimulatedCluster(seed, zones, 3), null, seed, home, false);
+    }
+
     /**
      * Opens a second session on a terminal, as on a machine that does not control the processes of the nodes.
      *

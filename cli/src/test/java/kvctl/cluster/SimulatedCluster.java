@@ -2,6 +2,7 @@ package kvctl.cluster;
 
 import java.time.Duration;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -51,6 +52,11 @@ public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Process
      *     first three nodes
      */
     public SimulatedCluster(long seed, int nodes, int members) {
+        this(seed, Collections.nCopies(nodes, ""), members);
+    }
+
+    /** Starts a cluster with one node for each entry of {@code zones}. */
+    public SimulatedCluster(long seed, List<String> zones, int members) {
         List<Integer> memberIds = IntStream.rangeClosed(1, members).boxed().toList();
         int entries = SNAPSHOT_ENTRIES[(int) Math.floorMod(seed, (long) SNAPSHOT_ENTRIES.length)];
         // Use the default timeouts of real nodes, because test cases and scripts rely on them.
@@ -62,8 +68,14 @@ public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Process
                 defaults.heartbeatMs(),
                 defaults.electionMs(),
                 true);
-        Topology topology = ClusterRunParameters.topology(
-                SHARDS, nodes, settings, List.of(new Topology.Group(1, "g1", memberIds)), false);
+        Topology base = ClusterRunParameters.topology(
+                SHARDS, zones.size(), settings, List.of(new Topology.Group(1, "g1", memberIds)), false);
+        List<Topology.Node> nodes = base.nodes().stream()
+                .map(node -> new Topology.Node(
+                        node.id(), node.name(), node.host(), node.port(), settings.withZone(zones.get(node.id() - 1))))
+                .toList();
+        Topology topology = new Topology(
+                base.cluster(), SHARDS, nodes, base.controller(), base.groups(), base.service(), base.placement());
         cluster = new SimKvCluster(new Simulation(seed), topology, false);
         map = topology.shardMap();
         adminClient = cluster.newClient();

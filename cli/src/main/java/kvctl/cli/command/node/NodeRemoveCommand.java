@@ -8,7 +8,10 @@ import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterSelection;
+import kvctl.cli.core.shell.ReplicaChange;
 import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.cluster.view.ClusterView;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
@@ -102,8 +105,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
         if (remaining == 0) {
             throw new UserException(ExitCode.UNSAFE, "'" + name + "' is the last node.", "kvctl cluster down");
         }
-        boolean hasReplicas = shell.connection().fetchShardMap().groups().stream()
-                .anyMatch(group -> group.nodeIds().contains(node.nodeId()));
+        boolean hasReplicas = hasReplicas(node);
         List<Integer> excluded = List.of(node.nodeId());
         if (hasReplicas) {
             excluded = shell.connection().admin().addEmptyUnresponsiveNodes(excluded);
@@ -117,8 +119,37 @@ final class NodeRemoveCommand implements Callable<Integer> {
                     "add another node first: kvctl node add NAME; --yes removes it anyway");
         }
         if (hasReplicas) {
-            LocalMembershipManager.rebalanceAndWait(shell, "node remove " + name, excluded);
+            drain(node, excluded);
         }
         shell.connection().admin().reconfigure("node remove " + name, new Change.RemoveNode(node.nodeId()), 0);
+    }
+
+    /**
+     * Returns whether a node has replicas, by a dry run of its removal. The shard map does not show a replica that is
+     * still moving away.
+     */
+    private boolean hasReplicas(ShardMap.Node node) {
+        try {
+            shell.connection().admin().planReconfiguration(new Change.RemoveNode(node.nodeId()), 0);
+            return false;
+        } catch (KvException e) {
+            if (e.code() != KvException.Code.BAD_REQUEST) {
+                throw e;
+            }
+            return true;
+        }
+    }
+
+    private void drain(ShardMap.Node node, List<Integer> excluded) {
+        String description = "node remove " + name;
+        ClusterView view = shell.connection().fetchClusterView(LocalMembershipManager.committedShardMap(shell));
+        NodeDrainPlanner planner = new NodeDrainPlanner(view, node.nodeId());
+        ReplicaChange change = planner.hasFullNodes()
+                ? LocalMembershipManager.moveReplicasAndWait(shell, description, planner.plan(), view.map().number())
+                : LocalMembershipManager.moveReplicasAndWait(shell, description, new Change.Spread(excluded), 0);
+        // A move that was redirected to another target has emptied the node just as well.
+        if (hasReplicas(node)) {
+            change.requireNotSuperseded();
+        }
     }
 }
