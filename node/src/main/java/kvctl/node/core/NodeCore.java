@@ -13,6 +13,7 @@ import kvctl.node.control.ShardMapCache;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.kv.KvStateMachine;
+import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.memory.CoreLimits;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.memory.MemoryBudget.Share;
@@ -552,6 +553,10 @@ public final class NodeCore {
     /** Sets an observer that sees each outgoing Raft message before it is sent. */
     public void setMessageObserver(Outbox observer) {
         messageObserver = observer;
+    }
+
+    public WatchEventBuffer watchHistory() {
+        return replicaManager.watchHistory();
     }
 
     /** Returns the state machine of the group's local replica, or null if there is none. */

@@ -149,6 +149,10 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         return storage.startDiskWaitTimer();
     }
 
+    WatchEventBuffer watchHistory() {
+        return events;
+    }
+
     long watchHistoryBytes() {
         return events.sizeBytes();
     }

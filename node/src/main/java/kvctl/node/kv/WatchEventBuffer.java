@@ -35,6 +35,7 @@ public final class WatchEventBuffer {
     private boolean isWatched;
     private long bytes;
     private long totalAddedBytes;
+    private long[] evictedVersionsByShard = new long[0];
 
     // The events are linked to each other, because an array for each shard would keep its largest size (HAZARDS A1).
     private @Nullable BufferedEvent oldestEvent;
@@ -68,6 +69,7 @@ public final class WatchEventBuffer {
         BufferedEvent nextInShard;
 
         ShardEventBuffer shard;
+        int shardId;
         KeyEvent.Kind kind;
         long version;
         int sizeBytes;
@@ -116,6 +118,11 @@ public final class WatchEventBuffer {
         return bytes;
     }
 
+    /** Returns the highest version of a shard that has been evicted, or 0. The simulator checks lost watches with it. */
+    public long highestEvictedVersion(int shardId) {
+        return shardId < evictedVersionsByShard.length ? evictedVersionsByShard[shardId] : 0;
+    }
+
     /**
      * Returns how often new events have replaced half of the capacity that a node has before its first watch. That is
      * all the history that a new leader may have.
@@ -134,6 +141,7 @@ public final class WatchEventBuffer {
     void add(ShardMetadata shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueOffset, long version) {
         BufferedEvent buffered = unusedEvents.isEmpty() ? new BufferedEvent() : unusedEvents.pop();
         buffered.shard = shard.local.events;
+        buffered.shardId = shard.id;
         buffered.kind = kind;
         buffered.version = version;
         buffered.sizeBytes = EVENT_OVERHEAD_BYTES + rowKey.length + row.length;
@@ -192,6 +200,10 @@ public final class WatchEventBuffer {
         oldest.nextOnNode = null;
         bytes -= oldest.sizeBytes;
         oldest.shard.removeOldest(oldest);
+        if (oldest.shardId >= evictedVersionsByShard.length) {
+            evictedVersionsByShard = Arrays.copyOf(evictedVersionsByShard, oldest.shardId + 1);
+        }
+        evictedVersionsByShard[oldest.shardId] = Math.max(evictedVersionsByShard[oldest.shardId], oldest.version);
         Chunk chunk = oldest.chunk;
         if (chunk == null) {
             return; // Reusing this event would keep its large arrays in memory.

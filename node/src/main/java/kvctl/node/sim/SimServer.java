@@ -16,6 +16,7 @@ import kvctl.node.control.ControlMessage;
 import kvctl.node.core.NodeCore;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.fault.SimFaultInjector;
+import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.loop.Inbox;
 import kvctl.node.loop.IterationDriver;
 import kvctl.node.memory.MemoryBudget;
@@ -101,6 +102,7 @@ public final class SimServer extends SimProcess {
 
     private @Nullable Storage storage;
     private @Nullable NodeCore core;
+    private @Nullable WatchEventBuffer watchHistory;
     private Inbox inbox;
     private IterationDriver driver;
     private MemoryBudget memoryBudget;
@@ -158,11 +160,9 @@ public final class SimServer extends SimProcess {
         return memoryBudget;
     }
 
-    /** Returns whether the watch history has been nearly full since the node started, and may have discarded events. */
-    boolean hasFilledWatchHistory() {
-        // Until its first watch, a node uses only a quarter of the limit.
-        return memoryBudget.share(MemoryBudget.Share.WATCH_HISTORY).peakBytes()
-                > limits.core().watchHistoryBytes() / 8;
+    /** Returns whether the node's latest process, which may have crashed, has evicted a version of a shard. */
+    boolean hasEvictedWatchEvents(int shard, long version) {
+        return watchHistory != null && watchHistory.highestEvictedVersion(shard) >= version;
     }
 
     /** Returns the node's core, or null while the process is down. */
@@ -216,6 +216,7 @@ public final class SimServer extends SimProcess {
             NodeCore.Dependencies ports = new NodeCore.Dependencies(
                     storage, new SimPeerTransport(), random, this::processStats, memoryBudget, limits.core());
             core = new NodeCore(topology, self.id(), limits.migration(), ports, nowMs());
+            watchHistory = core.watchHistory();
             core.setPlacementIntervalMs(placementIntervalMs);
             core.setPlacementLog(placementLog);
             driver = new IterationDriver(inbox, core, new SimulatedEnvironment());

@@ -7,6 +7,8 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import kvctl.check.TxnOperation;
 import kvctl.client.KvClient;
@@ -28,6 +30,7 @@ final class WatchRecorder {
     private static final long MEAN_PAUSE_US = 100_000;
     private static final int MEAN_EVENTS_PER_PAUSE = 40;
     private static final int MEAN_EVENTS_PER_STALL = 15;
+    private static final Pattern HISTORY_START_PATTERN = Pattern.compile("Shard (\\d+) .* only those after (\\d+)");
 
     /** The watch events of one shard version, and the time at which they were received. */
     record EventBatch(List<KeyEvent> eventsAt, long atNs) {}
@@ -149,16 +152,16 @@ final class WatchRecorder {
 
     /**
      * Handles a failed watch by checking that the failure is legitimate and starting a new watch. Events are kept in
-     * memory, so a replica may be missing some only after a restart, after receiving a snapshot, or if its history is full.
+     * memory, so a replica may be missing some only after a restart, after receiving a snapshot, or after evicting them.
      */
     private void onWatchLost(KvException failure) {
         if (finished) {
             return;
         }
         boolean restarted = cluster.servers().stream().anyMatch(server -> server.startCount() > 1);
-        boolean isHistoryFull = cluster.servers().stream().anyMatch(SimServer::hasFilledWatchHistory);
+        boolean isEvicted = isExplainedByEviction(failure);
         boolean legitimate = failure.code() == KvException.Code.CONFLICT
-                && (restarted || isHistoryFull || cluster.coverageTracker().snapshotChunkCount() > 0);
+                && (restarted || isEvicted || cluster.coverageTracker().snapshotChunkCount() > 0);
         RuleViolationException.throwUnless(
                 legitimate,
                 ClusterRule.WATCH_TELLS_ALL,
@@ -167,10 +170,25 @@ final class WatchRecorder {
                 failure.code(),
                 failure.getMessage());
         lostByRestart += restarted ? 1 : 0;
-        lostBySnapshot += restarted || isHistoryFull ? 0 : 1;
+        lostBySnapshot += restarted || isEvicted ? 0 : 1;
         recordFullyWatchedVersionRanges();
         paused = false;
         start();
+    }
+
+    /**
+     * Returns whether the history that a rejection reports starts after this watch's position, and a node has really
+     * evicted the versions up to that start. Any node counts, because a migration passes a gap on to another group.
+     */
+    private boolean isExplainedByEviction(KvException failure) {
+        Matcher matcher = HISTORY_START_PATTERN.matcher(failure.getMessage());
+        if (!matcher.find()) {
+            return false;
+        }
+        int shard = Integer.parseInt(matcher.group(1));
+        long historyStart = Long.parseLong(matcher.group(2));
+        return currentWatchPosition()[Arrays.binarySearch(shards, shard)] < historyStart
+                && cluster.servers().stream().anyMatch(server -> server.hasEvictedWatchEvents(shard, historyStart));
     }
 
     private void recordFullyWatchedVersionRanges() {
