@@ -145,7 +145,8 @@ final class NodeRemoveCommand implements Callable<Integer> {
         ClusterView view = shell.connection().fetchClusterView(LocalMembershipManager.committedShardMap(shell));
         NodeDrainPlanner planner = new NodeDrainPlanner(view, node.nodeId());
         ReplicaChange change = planner.hasFullNodes()
-                ? LocalMembershipManager.moveReplicasAndWait(shell, description, planner.plan(), view.map().number())
+                ? LocalMembershipManager.moveReplicasAndWait(
+                        shell, description, planner.plan(), view.map().number())
                 : LocalMembershipManager.moveReplicasAndWait(shell, description, new Change.Spread(excluded), 0);
         // A move that was redirected to another target has emptied the node just as well.
         if (hasReplicas(node)) {

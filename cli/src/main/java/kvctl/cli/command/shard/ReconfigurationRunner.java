@@ -197,7 +197,11 @@ final class ReconfigurationRunner {
     }
 
     private int reportResult(
-            Shell shell, String commandName, Response.Reconfigured result, ShardMap previousMap, boolean replicaChange) {
+            Shell shell,
+            String commandName,
+            Response.Reconfigured result,
+            ShardMap previousMap,
+            boolean replicaChange) {
         if (plan) {
             int exitCode = replicaChange ? printReplicaPlan(shell, result) : printMigrationPlan(shell, result);
             ReplicaChange.ofDataGroups(shell, previousMap, result).warnIfToleranceIsLost();

@@ -94,7 +94,8 @@ public final class DomainDiagnosis {
     /** Returns the remedy for groups that need a domain even if all nodes work, or null if there are none. */
     public @Nullable String remedy(DiagnosisText text) {
         List<ShardMap.Group> concentrated = diagnosis.map().groups().stream()
-                .filter(group -> !retainZonesAndHosts(domains.domainsNeededBy(group.nodeIds())).isEmpty())
+                .filter(group -> !retainZonesAndHosts(domains.domainsNeededBy(group.nodeIds()))
+                        .isEmpty())
                 .toList();
         if (concentrated.isEmpty()) {
             return null;
@@ -124,7 +125,8 @@ public final class DomainDiagnosis {
     }
 
     private static String commonKind(List<Domain> all) {
-        List<String> kinds = all.stream().map(DomainDiagnosis::kindOf).distinct().toList();
+        List<String> kinds =
+                all.stream().map(DomainDiagnosis::kindOf).distinct().toList();
         return kinds.size() == 1 ? kinds.get(0) : "failure domain";
     }
 

@@ -30,7 +30,9 @@ public final class DomainLossWarning {
         }
         for (Domain domain : domains.domainsNeededBy(after)) {
             if (!domains.domainsNeededBy(before).contains(domain)) {
-                groupNamesByDomain.computeIfAbsent(domain, key -> new ArrayList<>()).add(name);
+                groupNamesByDomain
+                        .computeIfAbsent(domain, key -> new ArrayList<>())
+                        .add(name);
             }
         }
     }

@@ -72,7 +72,8 @@ public final class ReplicaChange {
      * waited for the moves of an earlier one, so it fails if any replica has been reassigned.
      */
     public void requireNotSuperseded() {
-        ShardMap latest = shell.connection().admin().awaitLatestShardMap(shell.settings().requestTimeoutMs());
+        ShardMap latest =
+                shell.connection().admin().awaitLatestShardMap(shell.settings().requestTimeoutMs());
         if (latest.number() <= result.after().number()) {
             return;
         }
@@ -84,14 +85,17 @@ public final class ReplicaChange {
             }
             List<Integer> nodeIds = current.nodeIds();
             boolean isTargetMissing = group.after().stream()
-                    .anyMatch(id -> !nodeIds.contains(id) && (isRepeated || !group.before().contains(id)));
-            boolean isSourceBack =
-                    group.before().stream().anyMatch(id -> nodeIds.contains(id) && !group.after().contains(id));
+                    .anyMatch(id -> !nodeIds.contains(id)
+                            && (isRepeated || !group.before().contains(id)));
+            boolean isSourceBack = group.before().stream()
+                    .anyMatch(id -> nodeIds.contains(id) && !group.after().contains(id));
             if (isTargetMissing || isSourceBack) {
                 throw new UserException(
                         ExitCode.CONFLICT,
                         "A later configuration has undone or redirected the move: " + group.name() + " is now on "
-                                + String.join(" ", nodeIds.stream().map(latest::nodeName).toList()) + ".",
+                                + String.join(
+                                        " ",
+                                        nodeIds.stream().map(latest::nodeName).toList()) + ".",
                         "check with kvctl status, then run the command again");
             }
         }
