@@ -156,6 +156,7 @@ final class Raft {
         } else if (nowMs >= electionTimer.deadlineMs()) {
             electionTimer.rerandomize();
             if (!canCampaign()) {
+                leaderId = HardState.NO_NODE;
                 resetElectionTimer(nowMs);
             } else {
                 startPreVote(nowMs);
