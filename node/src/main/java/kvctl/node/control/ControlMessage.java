@@ -148,8 +148,14 @@ public sealed interface ControlMessage {
      *
      * @param isEmptied whether the node has had replicas, and all of them have been assigned to other nodes
      * @param learners the new replicas of the groups that the node leads
+     * @param replacedAttempts the attempts of the previous poll if they differ, so that a new leader can take them over
      */
-    record DetailedReport(PlacementReport report, boolean isEmptied, Links links, List<LearnerProgress> learners)
+    record DetailedReport(
+            PlacementReport report,
+            boolean isEmptied,
+            Links links,
+            List<LearnerProgress> learners,
+            Map<Integer, Integer> replacedAttempts)
             implements OfPlacement {}
 
     /**

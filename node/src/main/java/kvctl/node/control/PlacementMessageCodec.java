@@ -48,8 +48,7 @@ final class PlacementMessageCodec {
             out.u8(DETAILED_POLL);
             writePoll(out, poll.poll());
             out.bool(poll.needsLinks());
-            writeIds(out, poll.attempts().keySet());
-            poll.attempts().values().forEach(out::varint);
+            writeAttempts(out, poll.attempts());
         } else if (message instanceof DetailedReport report) {
             out.u8(DETAILED_REPORT);
             writeDetailedReport(out, report);
@@ -105,6 +104,12 @@ final class PlacementMessageCodec {
             out.varint(learner.snapshotOffset());
             out.bool(learner.isCaughtUp());
         }
+        writeAttempts(out, report.replacedAttempts());
+    }
+
+    private static void writeAttempts(BytesWriter out, Map<Integer, Integer> attempts) {
+        writeIds(out, attempts.keySet());
+        attempts.values().forEach(out::varint);
     }
 
     private static void writeIds(BytesWriter out, Collection<Integer> ids) {
@@ -125,7 +130,11 @@ final class PlacementMessageCodec {
             case DETAILED_POLL -> new DetailedPoll(readPoll(in), in.bool(), readAttempts(in));
             case DETAILED_REPORT ->
                 new DetailedReport(
-                        readReport(in), in.bool(), new Links(in.bool(), readIds(in), readIds(in)), readLearners(in));
+                        readReport(in),
+                        in.bool(),
+                        new Links(in.bool(), readIds(in), readIds(in)),
+                        readLearners(in),
+                        readAttempts(in));
             case PING -> new Ping(in.varint(), in.u64(), in.bool());
             default -> throw new ProtocolException("unknown control message type: " + kind);
         };

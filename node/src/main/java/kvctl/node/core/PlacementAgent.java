@@ -8,7 +8,6 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.ControlMessageSender;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
 import kvctl.node.kv.KvStateMachine;
@@ -45,7 +44,7 @@ final class PlacementAgent implements PlacementManager.Host {
     private final ReplicaManager replicas;
     private final LeaderTracker leaders;
     private final Storage storage;
-    private final ControlMessageSender sender;
+    private final NodeCore.PeerTransport sender;
     private final LinkMonitor links;
     private final long startMs;
     private final ArrayDeque<Integer> syncTimesMs = new ArrayDeque<>();
@@ -90,23 +89,21 @@ final class PlacementAgent implements PlacementManager.Host {
     void tick(ShardMap map, long newNowMs) {
         nowMs = newNowMs;
         // A node of an older release would not respond to the polls, and so would seem to be silent.
-        if (intervalMs == 0
-                || !raft.isLeaderWithNoopApplied(ShardMap.CONTROLLER)
-                || sender.findOutdatedNode(Hello.PLACEMENT_DETAILS_VERSION, true) != null) {
+        if (intervalMs == 0 || !raft.isLeaderWithNoopApplied(ShardMap.CONTROLLER) || hasOutdatedPeer()) {
             manager = null;
             return;
         } else if (manager == null) {
             manager = new PlacementManager(
-                    intervalMs,
-                    replicas.clusterServiceSettings().replaceAfterMs(),
-                    leaders.slowNodeIds(),
-                    attempts,
-                    this);
+                    intervalMs, replicas.clusterServiceSettings().replaceAfterMs(), leaders.slowNodeIds(), this);
         }
         if (nowMs >= manager.nextTickMs()) {
 
             manager.tick(map, replicas.controllerStateMachine().desiredMembership(), nowMs);
         }
+    }
+
+    private boolean hasOutdatedPeer() {
+        return sender.findOutdatedNode(Hello.PLACEMENT_DETAILS_VERSION, true) != null;
     }
 
     long nextDeadlineMs() {
@@ -205,19 +202,29 @@ final class PlacementAgent implements PlacementManager.Host {
     }
 
     private ControlMessage.DetailedReport answer(ControlMessage.DetailedPoll poll) {
+        Map<Integer, Integer> replacedAttempts = attempts.equals(poll.attempts()) ? Map.of() : attempts;
         attempts = poll.attempts();
+        return new ControlMessage.DetailedReport(
+                answer(poll.poll()),
+                replicas.isEmptied(leaders.shardMap()),
+                poll.needsLinks() ? measureLinks() : ControlMessage.Links.UNMEASURED,
+                raft.groupIds().stream()
+                        .filter(leaders::isLeader)
+                        .flatMap(this::describeLearners)
+                        .toList(),
+                replacedAttempts);
+    }
+
+    private ControlMessage.Links measureLinks() {
         List<Integer> peerIds = leaders.shardMap().nodes().stream()
                 .map(ShardMap.Node::nodeId)
                 .filter(id -> id != nodeId)
                 .toList();
-        return new ControlMessage.DetailedReport(
-                answer(poll.poll()),
-                replicas.isEmptied(leaders.shardMap()),
-                poll.needsLinks() ? links.measure(peerIds, intervalMs, nowMs) : ControlMessage.Links.UNMEASURED,
-                raft.groupIds().stream()
-                        .filter(leaders::isLeader)
-                        .flatMap(this::describeLearners)
-                        .toList());
+        // A node of an older release answers no pings, so only its connection shows that it is not lost.
+        return hasOutdatedPeer()
+                ? new ControlMessage.Links(
+                        false, peerIds.stream().filter(sender::isConnected).toList(), List.of())
+                : links.measure(peerIds, intervalMs, nowMs);
     }
 
     private ControlMessage.PlacementReport answer(ControlMessage.PlacementPoll poll) {

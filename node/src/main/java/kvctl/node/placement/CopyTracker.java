@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Measures the progress of the replicas that are being copied, whoever has asked for them. Progress is a higher match
- * index or snapshot offset than the copy has had under this leader, so a copy that keeps starting over makes none.
+ * index or snapshot offset than the copy has had before, so a copy that keeps starting over makes none.
  */
 final class CopyTracker {
     /** A copy is stalled after this many poll intervals without progress. */
@@ -23,6 +23,9 @@ final class CopyTracker {
     private static final int DEADLINE_INTERVALS = 30;
 
     private static final int MAX_DOUBLINGS = 5;
+
+    /** The number of times that a snapshot may start over, as it does after an election or a restart of its target. */
+    private static final int MAX_RESTARTS = 3;
 
     /** A replica that its group should have, and that does not vote yet. */
     final class Copy {
@@ -36,6 +39,7 @@ final class CopyTracker {
         private Leader leader;
         private long matchIndex;
         private long snapshotOffset;
+        private int restartCount;
 
         private Copy(Leader leader, int targetId) {
             this.groupId = leader.group().groupId();
@@ -65,8 +69,9 @@ final class CopyTracker {
         }
 
         private void record(Leader newLeader, @Nullable LearnerProgress progress) {
-            if (newLeader.group().term() != leader.group().term()) {
-                snapshotOffset = 0;
+            if (progress != null && progress.snapshotOffset() < snapshotOffset && restartCount < MAX_RESTARTS) {
+                restartCount++;
+                snapshotOffset = progress.snapshotOffset();
             }
             leader = newLeader;
             pendingMs = nowMs;

@@ -6,8 +6,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Decides when a node that has failed may get leaderships and replicas again. The wait doubles each time that the node
- * fails after it has been given some, so that a recurring fault soon causes no more actions.
+ * Decides when a node that has failed may get leaderships again. The wait doubles each time that the node fails after
+ * it has been given work, so that a recurring fault soon causes no more actions.
  */
 final class NodeBackoff {
     private static final int FIRST_WAIT_INTERVALS = 10;
@@ -19,19 +19,34 @@ final class NodeBackoff {
     private final long intervalMs;
 
     /** The number of periods between failures in which a node was given work, by node id. */
-    private final Map<Integer, Integer> attempts;
+    private final Map<Integer, Integer> attempts = new TreeMap<>();
 
     private final Set<Integer> usedSinceFailure = new TreeSet<>();
+    private final Map<Integer, Long> failedAtMs = new TreeMap<>();
     private final Map<Integer, Long> eligibleAtMs = new TreeMap<>();
 
-    /** Creates a backoff that continues with the {@link #attempts} of the controller's previous leader. */
-    NodeBackoff(long intervalMs, Map<Integer, Integer> attempts) {
+    NodeBackoff(long intervalMs) {
         this.intervalMs = intervalMs;
-        this.attempts = new TreeMap<>(attempts);
+    }
+
+    /** Continues with the {@link #attempts} that a node remembers from the controller's previous leader. */
+    void inherit(Map<Integer, Integer> remembered) {
+        remembered.forEach((id, count) -> {
+            if (count > attempts.getOrDefault(id, 0)) {
+                attempts.put(id, count);
+                eligibleAtMs.computeIfPresent(id, (key, old) -> failedAtMs.get(id) + waitMs(id));
+            }
+        });
+    }
+
+    private long waitMs(int nodeId) {
+        return (FIRST_WAIT_INTERVALS * intervalMs)
+                << Math.min(MAX_DOUBLINGS, Math.max(0, attempts.getOrDefault(nodeId, 0) - 1));
     }
 
     /** Forgets removed nodes and old failures. */
     void update(Set<Integer> nodeIds, long nowMs) {
+        failedAtMs.keySet().retainAll(nodeIds);
         eligibleAtMs.keySet().retainAll(nodeIds);
         attempts.keySet()
                 .removeIf(id -> !nodeIds.contains(id)
@@ -46,9 +61,15 @@ final class NodeBackoff {
     }
 
     void recordFailure(int nodeId, long nowMs) {
-        int doublings = Math.min(MAX_DOUBLINGS, Math.max(0, attempts.getOrDefault(nodeId, 0) - 1));
+
         usedSinceFailure.remove(nodeId);
-        eligibleAtMs.put(nodeId, nowMs + ((FIRST_WAIT_INTERVALS * intervalMs) << doublings));
+        failedAtMs.put(nodeId, nowMs);
+        eligibleAtMs.put(nodeId, nowMs + waitMs(nodeId));
+    }
+
+    /** Returns whether the shortest wait has passed, which suffices for a repair that has no other target. */
+    boolean hasRecovered(int nodeId, long nowMs) {
+        return nowMs - failedAtMs.getOrDefault(nodeId, nowMs) >= FIRST_WAIT_INTERVALS * intervalMs;
     }
 
     boolean isEligible(int nodeId, long nowMs) {

@@ -82,6 +82,9 @@ final class NodeReports {
                 || last != null && report.pollMs() <= last.pollMs()) {
             return;
         }
+        if (node.details == null) {
+            backoff.inherit(details.replacedAttempts());
+        }
         Set<List<Long>> terms = ledTerms(report, transferGroupId);
         // A stall that is too short to miss several polls still shows as a lost leadership.
         boolean hasFailed = last == null
@@ -129,9 +132,13 @@ final class NodeReports {
         return isResponsive(nodeId) && nowMs >= nodes.get(nodeId).settledAtMs;
     }
 
-    /** Returns whether a node's last failure is long enough ago for it to get leaderships and replicas. */
+    /** Returns whether a node's last failure is long enough ago for it to get leaderships. */
     boolean isEligible(int nodeId) {
         return isResponsive(nodeId) && backoff.isEligible(nodeId, nowMs);
+    }
+
+    boolean hasRecovered(int nodeId) {
+        return backoff.hasRecovered(nodeId, nowMs);
     }
 
     /** Returns whether no node has heard from this one recently. */

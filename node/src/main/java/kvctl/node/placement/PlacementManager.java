@@ -75,14 +75,12 @@ public final class PlacementManager {
      *
      * @param replaceAfterMs the setting {@code replace_after}; see {@link kvctl.node.topology.Topology.Service}
      * @param slowNodeIds the nodes with a slow disk, according to the previous leader
-     * @param attempts the {@link DetailedPoll#attempts} of the previous leader
      */
-    public PlacementManager(
-            long intervalMs, int replaceAfterMs, List<Integer> slowNodeIds, Map<Integer, Integer> attempts, Host host) {
+    public PlacementManager(long intervalMs, int replaceAfterMs, List<Integer> slowNodeIds, Host host) {
         this.intervalMs = intervalMs;
         this.replaceAfterMs = replaceAfterMs == Integer.MAX_VALUE ? 0 : replaceAfterMs;
         this.host = host;
-        this.backoff = new NodeBackoff(intervalMs, attempts);
+        this.backoff = new NodeBackoff(intervalMs);
         this.reports = new NodeReports(intervalMs, backoff);
         this.disks = new SlowDiskDetector(slowNodeIds);
         this.copies = new CopyTracker(intervalMs);
@@ -186,6 +184,9 @@ public final class PlacementManager {
 
     private void takeStep(ShardMap map, ShardMap.Group group, Leader leader, ReplacementPlanner.@Nullable Step step) {
         if (step instanceof ReplacementPlanner.Replace replace && place(map, group, replace.nodeIds())) {
+            if (copies.findSlowest(group.groupId()) != null) {
+                copies.recordUndo(group.groupId());
+            }
             copies.track(leader, replace.targetId());
             backoff.recordAction(replace.targetId());
             backoff.recordFailure(replace.replacedId(), nowMs);

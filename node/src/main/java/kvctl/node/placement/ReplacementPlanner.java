@@ -88,6 +88,10 @@ final class ReplacementPlanner {
                 .orElse(null);
     }
 
+    private List<Integer> allNodeIds() {
+        return map.nodes().stream().map(ShardMap.Node::nodeId).toList();
+    }
+
     private boolean isLost(int nodeId) {
         return reports.isSilent(nodeId) && reports.silenceMs(nodeId) >= replaceAfterMs;
     }
@@ -109,11 +113,12 @@ final class ReplacementPlanner {
         boolean isDue = copy.idleMs() >= copy.deadlineMs()
                 && (copy.idleMs() >= replaceAfterMs || voterIds.stream().anyMatch(this::isLost));
         // A replica that enlarges its group, or that follows one on a lost disk, has no predecessor to return to.
-        boolean canUndo = voterIds.size() >= group.nodeIds().size();
+        boolean canUndo =
+                voterIds.size() >= group.nodeIds().size() && allNodeIds().containsAll(voterIds);
         Step step = isLost(copy.targetId) || isDue && !canUndo
                 ? replace(group, copy.targetId, leader).step()
                 : null;
-        if (step == null && isDue && canUndo && findGeneralObstacle() == null) {
+        if (step == null && isDue && canUndo && map.moves() == 0) {
             step = new Undo(voterIds, copy.targetId);
         }
         String reason = reports.isResponsive(copy.targetId) && reports.spareBytes(copy.targetId) == 0
@@ -146,7 +151,7 @@ final class ReplacementPlanner {
             return waitToReplace(group, replacedId, obstacle == null ? "there is no leader" : obstacle, true, null);
         }
         FailureDomains domains = FailureDomains.of(map.nodes());
-        List<Integer> nodeIds = map.nodes().stream().map(ShardMap.Node::nodeId).toList();
+        List<Integer> nodeIds = allNodeIds();
         for (Requirement requirement : List.of(
                 new Requirement(
                         id -> !group.nodeIds().contains(id) && reports.isResponsive(id) && !drainingIds.contains(id),
@@ -155,7 +160,8 @@ final class ReplacementPlanner {
                         id -> domains.keepsSpread(group.nodeIds(), replacedId, id),
                         "no node in a suitable failure domain is available"),
                 new Requirement(id -> hasSpace(id, leader.group()), "no suitable node has enough space"),
-                new Requirement(reports::isEligible, "no suitable node has been stable for long enough"))) {
+                new Requirement(
+                        reports::hasRecovered, "the suitable nodes have just started, failed or have a slow disk"))) {
             nodeIds = filter(nodeIds, requirement.isMetBy());
             if (nodeIds.isEmpty()) {
                 return waitToReplace(group, replacedId, requirement.reason(), true, null);
@@ -180,7 +186,7 @@ final class ReplacementPlanner {
             ShardMap.Group group, int replacedId, List<Integer> suitableIds, FailureDomains domains) {
         List<Integer> memberIds = new ArrayList<>(filter(group.nodeIds(), id -> id != replacedId));
         List<Integer> bestIds = prefer(
-                prefer(suitableIds, id -> !reports.isEmptied(id)),
+                prefer(prefer(suitableIds, id -> !reports.isEmptied(id)), reports::isEligible),
                 id -> memberIds.stream().allMatch(member -> reports.isSilent(member) || reports.isLinked(member, id)));
         Map<Integer, Integer> candidates = new TreeMap<>();
         bestIds.forEach(id -> candidates.put(id, replicaCounts.getOrDefault(id, 0)));

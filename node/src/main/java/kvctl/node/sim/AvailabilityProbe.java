@@ -45,12 +45,12 @@ final class AvailabilityProbe {
             byte[] key = ("probe" + i).getBytes(StandardCharsets.UTF_8);
             ShardMap.Group group = map.owner(Shards.forKey(key, map.shardGroups().length));
             if (groupIds.add(group.groupId())) {
-                write(group.name(), key, false);
+                write(group, key, false);
             }
         }
     }
 
-    private void write(String groupName, byte[] key, boolean wasAvailable) {
+    private void write(ShardMap.Group group, byte[] key, boolean wasAvailable) {
         if (isStopped) {
             return;
         }
@@ -63,12 +63,14 @@ final class AvailabilityProbe {
                         !wasAvailable || !isUndisturbedSince(startUs) || failure == null && tookUs <= limitUs(),
                         ClusterRule.HARMLESS_PLACEMENT,
                         "a write to %s, which was available, %s after %d ms; faults %s; %s",
-                        groupName,
+                        group.name(),
                         failure == null ? "succeeded only" : "failed",
                         tookUs / 1000,
                         faults.all(),
                         cluster);
-                write(groupName, key, failure == null && isUndisturbedSince(startUs));
+                // A full follower stores a few more writes, which does not make its group available.
+                boolean canCommit = new PlacementOracle(cluster, faults).canCommit(group);
+                write(group, key, failure == null && canCommit && isUndisturbedSince(startUs));
             });
         });
     }

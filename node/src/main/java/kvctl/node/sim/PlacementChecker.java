@@ -30,7 +30,10 @@ final class PlacementChecker {
     private static final int REACTION_MS = 7 * POLL_INTERVAL_MS;
 
     private static final int TIMEOUT_MS = 20_000;
-    private static final int MAX_RECURRENCES = 10;
+
+    /** Each node may be tried in this many recurrences of a fault. */
+    private static final int MAX_TRIALS_PER_NODE = 3;
+
     private static final int IDLE_RECURRENCES = 2;
     private static final Pattern TRANSFER = Pattern.compile("n(\\d+) hands (\\w+) over to n(\\d+)");
 
@@ -116,14 +119,15 @@ final class PlacementChecker {
     private void repeatFaultUntilIdle() {
         int activeMs = POLL_INTERVAL_MS * (random.nextBoolean() ? 9 : 20);
         int inactiveMs = POLL_INTERVAL_MS * (random.nextBoolean() ? 18 : 30);
-        for (int cycle = 1, idleCycles = 0; idleCycles < IDLE_RECURRENCES; cycle++) {
-            checkSettled(cycle <= MAX_RECURRENCES, "a recurring fault keeps causing actions");
+        int remainingTrials = MAX_TRIALS_PER_NODE * cluster.nodeIds().size();
+        for (int idleCycles = 0; idleCycles < IDLE_RECURRENCES; ) {
             long count = actionCount;
             faults.setRecurringFaultActive(true);
             runFor(activeMs);
             faults.setRecurringFaultActive(false);
             runFor(inactiveMs);
             idleCycles = actionCount == count ? idleCycles + 1 : 0;
+            checkSettled(idleCycles > 0 || --remainingTrials >= 0, "a recurring fault keeps causing actions");
         }
     }
 

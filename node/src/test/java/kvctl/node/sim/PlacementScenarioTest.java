@@ -370,6 +370,38 @@ class PlacementScenarioTest {
     }
 
     @Test
+    void replicaThatWasReplacedWhileRecoveringIsDeleted() {
+        start(REPAIRABLE + "groups: {g1: [n1, n2, n3]}", 4, id -> "host: db" + id);
+        pin(1, 1);
+        putKeys(20, 1);
+        cluster.server(3).crashAndRollBackDisk(10);
+        cluster.startNode(3);
+        cluster.await("a leader", () -> cluster.server(3).core().raftStatus(1).leaderId() == 1, MINUTE_MS);
+        cluster.network().isolate(3);
+        awaitVoters(1, "1,2,4");
+        cluster.runFor(10_000);
+        assertThat(cluster.server(3).core().raftStatus(1).recovering()).isTrue();
+
+        cluster.network().healAll();
+
+        await("the deletion", () -> cluster.server(3).storage().groupIds().isEmpty());
+    }
+
+    @Test
+    void emptyTargetThatDiesIsNotTakenForAPartition() {
+        String groups = IntStream.rangeClosed(1, 8)
+                .mapToObj(id -> "g" + id + ": [n1, n2, n3]")
+                .collect(Collectors.joining(", "));
+        start("replace_after: 5s\ngroups: {" + groups + "}", 5, id -> "host: db" + id);
+        cluster.crashNode(3);
+        cluster.await("a replacement", () -> hasReplicas(4), MINUTE_MS);
+        cluster.crashNode(4);
+        cluster.runFor(20_000);
+
+        IntStream.rangeClosed(0, 8).forEach(groupId -> awaitVoters(groupId, "1,2,5"));
+    }
+
+    @Test
     void lastingFaultsCoverEveryFaultThatUsersCanInject() {
         assertThat(Stream.of(LastingFault.Kind.values()).flatMap(kind -> kind.injectedAs.stream()))
                 .contains(Fault.OfLink.class.getPermittedSubclasses())
