@@ -249,11 +249,19 @@ final class UsageErrorHandler
                     "Unknown command '" + arg + "'" + describeLookalikeChar(arg) + "." + suggestion,
                     found == null && suggestion.isEmpty() ? helpHint : found);
         }
+        // A word after a command without operands is probably meant for another command, as in "migrations pause".
+        String other =
+                hasHint || !command.getCommandSpec().positionalParameters().isEmpty()
+                        ? null
+                        : helpSearch.get().suggestCommands(args, arg, true);
         return UserException.usage(
                 "Too many arguments for '" + name + "': '" + arg + "'.",
                 looksLikeGlobExpansion(command, args)
                         ? "the shell expands * to file names; keys are found by prefix: kvctl keys user:"
-                        : hasHint ? helpHint : suggestQuotingValue(command.getCommandSpec(), args, helpHint));
+                        : hasHint
+                                ? helpHint
+                                : suggestQuotingValue(
+                                        command.getCommandSpec(), args, other == null ? helpHint : other));
     }
 
     /**

@@ -48,6 +48,9 @@ final class NewcomerHintsTest extends FakeNodeTestBase {
                 "wipe n4; kvctl node replace n2",
                 "drain n4; kvctl node remove n1",
                 "migrate cancel; kvctl migrate pause",
+                "migrations pause; kvctl migrate pause",
+                "zones; kvctl status",
+                "metrics n1; /metrics",
                 "repair; Did you mean 'mend'?",
                 "pause solo --for 5s; kvctl isolate NODE --for 10s",
                 "partition solo all; kvctl partition 'n1,n2 | n3'"

@@ -20,7 +20,7 @@ import java.util.List;
  * @param hasSlowDisk whether the node's disk has stayed much slower than those of its peers, so that it leads no group
  * @param pinnedGroupIds the groups that the node leads because a user chose it
  * @param placementTasks internal: what automatic placement is doing or waiting for, if the node leads the controller
- * @param changingGroups internal: the present voters of those of the node's groups whose membership is changing
+ * @param changingGroups internal: the voters of the groups whose membership is changing, as far as the node knows
  */
 public record NodeStatus(
         int nodeId,

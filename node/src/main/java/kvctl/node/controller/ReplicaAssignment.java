@@ -2,6 +2,7 @@ package kvctl.node.controller;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
@@ -74,6 +75,15 @@ public record ReplicaAssignment(
 
     List<Integer> nodeIds() {
         return members.stream().map(Member::nodeId).toList();
+    }
+
+    /** Returns the nodes whose replicas existed before the latest change, while that is in progress. */
+    public List<Integer> previousNodeIds() {
+        return Stream.concat(members.stream(), outgoing.stream())
+                .filter(member -> member.replicaId() != requestIndex)
+                .map(Member::nodeId)
+                .sorted()
+                .toList();
     }
 
     /** Returns the assigned or outgoing replica on the given node, or null if there is none. */

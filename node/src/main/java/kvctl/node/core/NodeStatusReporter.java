@@ -95,7 +95,8 @@ final class NodeStatusReporter {
 
     private List<GroupVoters> findChangingGroups() {
         List<GroupVoters> groups = new ArrayList<>();
-        for (int groupId : raft.groupIds()) {
+        for (ShardMap.Group group : leaders.shardMap().groups()) {
+            int groupId = group.groupId();
             List<Integer> voterIds = replicaManager.votersDuringChange(groupId);
             if (voterIds != null && !voterIds.isEmpty()) {
                 groups.add(new GroupVoters(groupId, voterIds));

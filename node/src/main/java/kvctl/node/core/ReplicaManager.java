@@ -235,13 +235,18 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         machines.values().forEach(machine -> machine.limitCaches(limits.groupCacheBytes() / machines.size()));
     }
 
-    /** Returns the voters of a local replica's group while its membership is changing, and otherwise null. */
+    /** Returns the voters of a group while its membership is changing, and otherwise null. */
     @Nullable
     List<Integer> votersDuringChange(int groupId) {
         ReplicaAssignment assignment = desiredMembership.assignments().get(groupId);
-        return assignment == null || assignment.isComplete() || !raft.groupIds().contains(groupId)
-                ? null
-                : raft.replicaStatus(groupId).members().voterNodeIds();
+        if (assignment == null || assignment.isComplete()) {
+            return null;
+        }
+        List<Integer> voterIds = raft.groupIds().contains(groupId)
+                ? raft.replicaStatus(groupId).members().voterNodeIds()
+                : List.of();
+        // A new replica knows no membership until a leader has reached it.
+        return voterIds.isEmpty() ? assignment.previousNodeIds() : voterIds;
     }
 
     /** Returns whether this node has had replicas, and the map assigns it none. */

@@ -102,11 +102,6 @@ public record GroupDiagnosis(
         return state == State.NO_MAJORITY || state == State.FULL;
     }
 
-    /** Returns the nodes to which the shard map assigns the group, and whose replicas do not vote yet. */
-    public List<Integer> joining() {
-        return group.nodeIds().stream().filter(id -> !members.contains(id)).toList();
-    }
-
     /** Returns the margin that a node may report. An outsider cannot see whether members without a leader are connected. */
     public int marginSeenBy(int nodeId) {
         return leaderId == 0 && !members.contains(nodeId) ? Math.min(-1, margin) : margin;

@@ -28,6 +28,7 @@ final class MajorityCalculation {
     private final int claimedLeader;
 
     private final List<Integer> members;
+    private final boolean isVoterListKnown;
     private final int quorum;
 
     MajorityCalculation(ShardMap.Group group, Map<Integer, NodeReport> reports, Network network) {
@@ -43,6 +44,7 @@ final class MajorityCalculation {
         this.claimedLeader = findClaimedLeader();
         NodeReport.Replica leader = replicas.get(claimedLeader);
         List<Integer> reported = findReportedVoters();
+        this.isVoterListKnown = reported != null && leader != null;
         this.members = reported != null ? reported : leader == null ? group.nodeIds() : inferVoters(leader);
         // A leader in term 0 was not elected, and needs no majority. A Redis master that runs as a program is one.
         this.quorum = leader != null && leader.term() == 0 ? 1 : members.size() / 2 + 1;
@@ -67,7 +69,8 @@ final class MajorityCalculation {
     private @Nullable List<Integer> findReportedVoters() {
         int sourceId = replicas.containsKey(claimedLeader)
                 ? claimedLeader
-                : replicas.keySet().stream()
+                : reports.keySet().stream()
+                        .filter(id -> reports.get(id).status() != null)
                         .max(Comparator.comparingLong(this::lastLogIndexOf))
                         .orElse(0);
         NodeStatus status = sourceId == 0 ? null : reports.get(sourceId).status();
@@ -113,12 +116,12 @@ final class MajorityCalculation {
                         writable,
                         id -> !network.effectBetween(claimedLeader, id).isAtLeast(FaultEffect.DISRUPTS))
                 : findLargestStar(writable, FaultEffect.DISRUPTS);
-        boolean dependsOnSuccessor = dependsOnNextLeader(isLed, voters, writable.size() >= quorum);
-        Certainty certainty = dependsOnSuccessor
-                ? Certainty.NONE
-                : assessCertainty(isLed, writable.size() >= quorum ? writable : connected);
+        boolean isUndecided = dependsOnNextLeader(isLed, voters, writable.size() >= quorum)
+                || connected.size() >= quorum && !canClientsFind(connected);
+        Certainty certainty =
+                isUndecided ? Certainty.NONE : assessCertainty(isLed, writable.size() >= quorum ? writable : connected);
         State state;
-        if (certainty == Certainty.NO_ROLES || dependsOnSuccessor) {
+        if (certainty == Certainty.NO_ROLES || isUndecided) {
             state = State.UNKNOWN;
         } else if (writable.size() < quorum) {
             state = diagnoseOutage(connected);
@@ -159,6 +162,14 @@ final class MajorityCalculation {
                                 != (network.connectedTo(id, withSpace).size() >= quorum));
     }
 
+    /** Returns whether a node that clients ask can know the leader. They ask the targets of a move, and not its sources. */
+    private boolean canClientsFind(List<Integer> majority) {
+        return group.nodeIds().stream()
+                .anyMatch(id -> majority.contains(id)
+                        || replicas.containsKey(id)
+                                && network.connectedTo(id, majority).size() == majority.size());
+    }
+
     /** Returns whether the leader has recently heard from a member. An external program does not report that. */
     private boolean isConfirmedByLeader(int id) {
         NodeReport.Replica leader = replicas.get(claimedLeader);
@@ -166,7 +177,10 @@ final class MajorityCalculation {
             return !replicas.containsKey(id) || replicas.get(id).leaderId() == claimedLeader;
         }
         NodeReport.Replica replica = replicas.get(id);
-        boolean seeksLeader = replica != null && (replica.is(Role.PRE_CANDIDATE) || replica.is(Role.CANDIDATE));
+        // A follower whose leader stalls keeps losing and finding it, although the leader never changes.
+        boolean seeksLeader = replica != null
+                && network.effectBetween(claimedLeader, id) != FaultEffect.DISRUPTS
+                && (replica.is(Role.PRE_CANDIDATE) || replica.is(Role.CANDIDATE));
         return id == claimedLeader || leader.followers().isEmpty() || leader.hasRecentReplyFrom(id) && !seeksLeader;
     }
 
@@ -294,7 +308,11 @@ final class MajorityCalculation {
 
     /** Returns whether a member has responded, with a replica that votes. */
     private boolean votes(int id) {
-        return replicas.containsKey(id) && Role.of(replicas.get(id).role()).votes();
+        NodeReport.Replica replica = replicas.get(id);
+        // A new voter calls itself a learner until it has received the entry that promotes it.
+        return replica != null
+                && (Role.of(replica.role()).votes()
+                        || replica.is(Role.LEARNER) && replica.lastLogIndex() > 0 && isVoterListKnown);
     }
 
     private boolean is(int id, NodeCondition condition) {

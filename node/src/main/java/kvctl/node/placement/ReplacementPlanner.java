@@ -140,7 +140,7 @@ final class ReplacementPlanner {
                 .filter(node -> !reports.isSilent(node.nodeId()))
                 .count();
         if (silent * MAX_SILENT_DIVISOR > silent + responsive) {
-            return silent + " of " + (silent + responsive) + " nodes are silent, which suggests a partition";
+            return silent + " of " + (silent + responsive) + " nodes are silent, which could be a partition";
         }
         return map.moves() > 0 ? "shards are migrating" : null;
     }

@@ -117,8 +117,8 @@ record PlacementOracle(SimKvCluster cluster, LastingFaultInjector faults) {
 
     /** Returns the nodes that must count as slow, or null if a second fault can hide a disk's peers or its writes. */
     private @Nullable List<Integer> findSlowNodes(ShardMap map) {
-        boolean isUncertain = faults.all().size() > 1 && faults.hasAny(Kind.SLOW_DISK, Kind.ALL_DISKS_SLOW)
-                || faults.hasAny(Kind.SLOW_DISK) && map.owner(0).nodeIds().size() == 1;
+        boolean isUncertain = faults.hasAny(Kind.SLOW_DISK)
+                && (faults.all().size() > 1 || map.owner(0).nodeIds().size() == 1);
         return isUncertain
                 ? null
                 : cluster.nodeIds().stream()

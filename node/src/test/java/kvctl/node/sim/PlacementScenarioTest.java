@@ -132,7 +132,7 @@ class PlacementScenarioTest {
         cluster.runFor(20_000);
         assertThat(cluster.shardMap().number()).as("%s", log).isEqualTo(1);
         assertThat(log)
-                .contains("g2 is waiting to replace n4, because 2 of 5 nodes are silent, which suggests a partition");
+                .contains("g2 is waiting to replace n4, because 2 of 5 nodes are silent, which could be a partition");
 
         cluster.crashNode(5);
         cluster.network().healAll();

@@ -82,7 +82,8 @@ public final class ClockFaultCommand implements Callable<Integer> {
             return id -> new Fault.ClockRate(id, permille);
         }
         throw UserException.usage(
-                "Specify how to change the clock: +TIME, back TIME or rate FACTOR.", "kvctl clock n1 +5s");
+                "Specify how to change the clock: +TIME, back TIME or rate FACTOR.",
+                "kvctl clock n1 +5s; to reset it: kvctl heal n1");
     }
 
     private int parseRatePermille() {

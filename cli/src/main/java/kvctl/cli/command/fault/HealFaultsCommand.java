@@ -58,7 +58,8 @@ public final class HealFaultsCommand implements Callable<Integer> {
             List<String> names = healed.stream()
                     .map(entry -> DiagnosisText.faultName(entry.id(), entry.command()))
                     .toList();
-            reporter.print("Healed " + DiagnosisText.list(names, "and") + ".");
+            reporter.print("Healed " + DiagnosisText.list(names, "and")
+                    + (unresponsive.isEmpty() ? "." : " on the nodes that respond."));
         } else if (unresponsive.isEmpty()) {
             reporter.print(
                     nodes.isEmpty()

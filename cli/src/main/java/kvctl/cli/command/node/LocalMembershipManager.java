@@ -5,6 +5,8 @@ import java.util.Arrays;
 import java.util.List;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.shell.ClusterSelection;
@@ -15,8 +17,8 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeProcessManager;
-import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Time;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.protocol.Change;
@@ -210,27 +212,35 @@ final class LocalMembershipManager {
                         .awaitMigrations(
                                 reported ? Time.FOREVER_MS : PLACEMENT_CHECK_INTERVAL_MS, remaining -> remaining == 0)
                 > 0) {
-            reported = reportUnresponsiveNodes(shell);
+            reported = reportObstacles(shell);
         }
         return committed;
     }
 
     /**
-     * Reports the nodes that have replicas assigned but are down, because a new replica cannot copy data until its node
-     * responds. Returns whether any were reported.
+     * Reports the groups that have no majority for their change, or else the targets that are down. Returns whether
+     * anything was reported.
      */
-    private static boolean reportUnresponsiveNodes(Shell shell) {
-        ClusterView view;
+    private static boolean reportObstacles(Shell shell) {
+        Diagnosis diagnosis;
         try {
-            view = shell.connection().fetchClusterViewWithFullTimeout();
+            diagnosis = shell.connection().diagnose(shell.connection().fetchClusterViewWithFullTimeout());
         } catch (KvException e) {
             return false; // No node is responding at the moment.
         }
-        List<String> unresponsive = view.nodes().stream()
-                .filter(node -> !node.isUp())
-                .filter(node -> view.groups().stream()
-                        .anyMatch(group -> group.nodeIds().contains(node.info().nodeId())))
-                .map(node -> node.info().name())
+        List<GroupDiagnosis> blocked = diagnosis.groups().stream()
+                .filter(group -> group.state() == GroupDiagnosis.State.NO_MAJORITY)
+                .toList();
+        if (!blocked.isEmpty()) {
+            DiagnosisText text = shell.describe(diagnosis);
+            String remedy = text.remedyHint(blocked);
+            shell.printInfo(text.describeUnavailable(blocked) + " Replicas move only with a majority."
+                    + (remedy == null ? "" : " " + remedy));
+            return true;
+        }
+        List<String> unresponsive = diagnosis.groups().stream()
+                .flatMap(group -> diagnosis.missingTargets(group).stream())
+                .distinct()
                 .toList();
         if (unresponsive.isEmpty()) {
             return false;

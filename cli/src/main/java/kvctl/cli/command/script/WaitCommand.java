@@ -145,7 +145,11 @@ public final class WaitCommand implements Callable<Integer> {
             return "kvctl status";
         }
         try {
-            return shell.connection().fetchShardMap().steering().needsResume()
+            ShardMap map = shell.connection().fetchShardMap();
+            if (map.moves() == 0) {
+                return "kvctl status"; // Only replicas are moving.
+            }
+            return map.steering().needsResume()
                     ? "moves are paused; kvctl migrate resume continues them"
                     : "kvctl migrations";
         } catch (KvException e) {
@@ -174,8 +178,11 @@ public final class WaitCommand implements Callable<Integer> {
                         + response.configuration().number() + (remaining == 1 ? " is" : " are") + " not finished";
     }
 
-    private static @Nullable String describeMissingLeader(ClusterView view, String leader) {
-        ShardMap.Group group = NodeSelector.resolveGroupOfSelector(view.map(), leader);
+    private @Nullable String describeMissingLeader(ClusterView view, String leader) {
+        ShardMap map = view.map().moves() == 0
+                ? view.map()
+                : shell.connection().diagnose(view).servingMap();
+        ShardMap.Group group = NodeSelector.resolveGroupOfSelector(map, leader);
         return view.leader(group.groupId()) == null ? group.name() + " has no leader" : null;
     }
 }

@@ -44,6 +44,9 @@ public final class LocateCommand implements Callable<Integer> {
         List<byte[]> keyBytes = keys.stream().map(KeyTextCodec::parse).toList();
         Diagnosis diagnosis = shell.isTableOutput() ? shell.connection().diagnose() : null;
         ShardMap map = diagnosis == null ? shell.connection().fetchShardMap() : diagnosis.map();
+        if (map.moves() > 0) {
+            map = (diagnosis == null ? shell.connection().diagnose() : diagnosis).servingMap();
+        }
         ClusterView view = null;
         try (RowWriter rows = shell.openRowWriter(
                 "locate",

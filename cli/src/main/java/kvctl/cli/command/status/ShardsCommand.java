@@ -67,7 +67,10 @@ public final class ShardsCommand implements Callable<Integer> {
                 rows.writeRow(
                         List.of(Color.PLAIN, Color.PLAIN, outage == null ? stateColor(view, shard, status) : Color.RED),
                         shard,
-                        view.groupName(view.shardMap().shardGroups()[shard]),
+                        view.groupName(
+                                isHandedOver
+                                        ? view.shardMap().movingTo()[shard]
+                                        : view.shardMap().shardGroups()[shard]),
                         outage == null
                                 ? stateLabel(view, shard, status)
                                 : outage.state().word(),

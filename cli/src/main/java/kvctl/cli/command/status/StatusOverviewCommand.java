@@ -37,9 +37,9 @@ import picocli.CommandLine.Command;
                 + " does not follow the leader (as"
                 + " GROUP:ROLE:TERM). 'kvctl cluster status' shows the processes instead.",
         footer = {
-            "  Show nodes and groups:",
+            "  Show nodes, zones and groups:",
             "    kvctl status",
-            "  As JSON:",
+            "  As JSON (each node also serves /metrics over HTTP):",
             "    kvctl status -o json",
             "  Repeat it every second, in the interactive shell:",
             "    \\watch 1 status"

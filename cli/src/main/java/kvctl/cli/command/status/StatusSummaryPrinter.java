@@ -3,7 +3,6 @@ package kvctl.cli.command.status;
 import java.util.List;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.diagnosis.ShardDiagnosis;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.MessageWrapper;
@@ -108,12 +107,7 @@ final class StatusSummaryPrinter {
     }
 
     private void printBlockedReplicaMove(ShardMap.Group group) {
-        List<String> names = diagnosis.group(group.groupId()).joining().stream()
-                .map(diagnosis::node)
-                .filter(node ->
-                        node != null && !node.condition().responds() && node.condition() != NodeCondition.UNKNOWN)
-                .map(NodeDiagnosis::name)
-                .toList();
+        List<String> names = diagnosis.missingTargets(diagnosis.group(group.groupId()));
         if (!names.isEmpty()) {
             printProblem(group.name() + " can't move its replicas yet: " + String.join(", ", names)
                     + (names.size() == 1

@@ -91,6 +91,13 @@ final class AvailabilityText {
             sentences.add("The keys of " + DiagnosisText.shardNames(frozen) + " are unavailable, because "
                     + (frozen.size() == 1 ? "it is frozen for its move." : "they are frozen for their moves."));
         }
+        List<ShardDiagnosis> hidden = diagnosis.shards().stream()
+                .filter(ShardDiagnosis::isHiddenBySource)
+                .toList();
+        if (!hidden.isEmpty()) {
+            sentences.add("Requests for " + DiagnosisText.shardNames(hidden)
+                    + " may fail, because clients ask the source of a move first.");
+        }
         List<GroupDiagnosis> unknown = serversThat(group -> group.state() == State.UNKNOWN
                 || isPrediction && group.state() == State.ELECTING && !keepsServing(group));
         if (!unknown.isEmpty()) {
@@ -147,7 +154,7 @@ final class AvailabilityText {
                 + (leaderless.isEmpty()
                         ? ""
                         : " " + groupNames(leaderless) + (leaderless.size() == 1 ? " has" : " have")
-                                + " no leader now.");
+                                + " no confirmed leader.");
     }
 
     private static String describeLeaders(List<GroupDiagnosis> groups) {
@@ -185,7 +192,8 @@ final class AvailabilityText {
     /** Continues "All keys are available" with the failures that the groups tolerate, if that is known. */
     private String describeTolerance() {
         List<GroupDiagnosis> needed = Stream.concat(
-                        servers.stream(), diagnosis.shards().stream().map(ShardDiagnosis::target))
+                        servers.stream(),
+                        diagnosis.shards().stream().flatMap(shard -> Stream.of(shard.owner(), shard.target())))
                 .filter(Objects::nonNull)
                 .distinct()
                 .toList();

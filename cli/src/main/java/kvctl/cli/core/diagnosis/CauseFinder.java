@@ -127,7 +127,10 @@ public final class CauseFinder {
                                 .withAdvice("After a change of either, a node must be restarted.")
                         : Cause.of(subjectAndVerb(nodes, "does", "do")
                                         + "not respond to this client, but may be running.")
-                                .withAdvice("Check the connection from this machine.");
+                                .withAdvice(
+                                        first.process() == null
+                                                ? "Check the connection from this machine."
+                                                : "A fault or load may be stalling it.");
             case UP, STARTING -> plain;
         };
     }

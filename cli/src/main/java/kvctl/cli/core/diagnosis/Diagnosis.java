@@ -169,7 +169,7 @@ public final class Diagnosis {
 
     /** Returns whether the network keeps a node from being useful. A node that is part of any majority is not cut off. */
     private boolean isCutOff(int id, List<Integer> mainSide) {
-        if (isInAnyMajority(id)) {
+        if (isInAnyMajority(id) || mayFollowUnaskedLeader(id)) {
             return false;
         }
         boolean isOnServingSide = sides.stream()
@@ -177,6 +177,16 @@ public final class Diagnosis {
                         side -> side.contains(id) && !groupsWithMajorityIn(side).isEmpty());
         return !mainSide.contains(id) && !isOnServingSide
                 || groups.stream().anyMatch(group -> isCutOffInGroup(id, group));
+    }
+
+    /** Returns whether a node is linked to a member that has not responded, and on which its group's majority depends. */
+    private boolean mayFollowUnaskedLeader(int id) {
+        List<Integer> silent = nodeIds(report -> report.condition() == NodeCondition.NOT_RESPONDING);
+        return groups.stream()
+                .filter(group -> group.state() == GroupDiagnosis.State.UNKNOWN
+                        && group.members().contains(id))
+                .anyMatch(group ->
+                        network.connectedTo(id, group.members()).stream().anyMatch(silent::contains));
     }
 
     boolean isInAnyMajority(int id) {
@@ -216,6 +226,24 @@ public final class Diagnosis {
 
     public ShardMap map() {
         return map;
+    }
+
+    /** Returns the shard map in which a shard that has been handed over already belongs to its target. */
+    public ShardMap servingMap() {
+        int[] groupIds = map.shardGroups().clone();
+        shards.stream()
+                .filter(shard -> shard.server() != null)
+                .forEach(shard ->
+                        groupIds[shard.shardId()] = shard.server().group().groupId());
+        return new ShardMap(
+                map.revision(),
+                map.number(),
+                map.clusterId(),
+                groupIds,
+                map.movingTo(),
+                map.groups(),
+                map.nodes(),
+                map.steering());
     }
 
     public Network network() {
@@ -261,6 +289,16 @@ public final class Diagnosis {
     private boolean isStalledByFault(int nodeId) {
         return node(nodeId).condition() == NodeCondition.NOT_RESPONDING
                 && network.effectBetween(nodeId, nodeId) != FaultEffect.NONE;
+    }
+
+    /** Returns the names of the nodes that should get a replica of a group, and that no node is known to reach. */
+    public List<String> missingTargets(GroupDiagnosis group) {
+        return nodes.stream()
+                .filter(node -> group.group().nodeIds().contains(node.nodeId())
+                        && !group.members().contains(node.nodeId()))
+                .filter(node -> !node.condition().responds() && node.condition() != NodeCondition.UNKNOWN)
+                .map(NodeDiagnosis::name)
+                .toList();
     }
 
     public DomainDiagnosis domains() {
@@ -419,7 +457,7 @@ public final class Diagnosis {
     private Map<Integer, NodeReport.Replica> followerOfAllGroups(int nodeId) {
         Map<Integer, NodeReport.Replica> replicas = new LinkedHashMap<>();
         for (GroupDiagnosis group : groups) {
-            if (group.members().contains(nodeId)) {
+            if (group.members().contains(nodeId) || group.group().nodeIds().contains(nodeId)) {
                 replicas.put(
                         group.group().groupId(),
                         new NodeReport.Replica(

@@ -124,7 +124,7 @@ public final class ClusterAdmin {
                     () -> shell.connection().admin().countPendingMigrations(),
                     isEnough);
         } catch (Shell.CancelledException e) {
-            shell.printInfo("The replicas are still being copied; kvctl wait migrated waits for them.");
+            shell.printInfo("The moves of the replicas have not finished; kvctl wait migrated waits for them.");
             throw e;
         }
     }

@@ -109,7 +109,12 @@ public record FaultReporter(Shell shell) {
                                         && diagnosis.network().effectBetween(node.nodeId(), group.leaderId())
                                                 == FaultEffect.NONE
                                         && !group.connected().contains(node.nodeId())));
+        // The controller notices a node's return only with its next poll.
+        boolean hasOutdatedTasks = diagnosis.placementTasks().stream()
+                        .anyMatch(task -> !task.reason().isEmpty())
+                && diagnosis.nodes().stream().allMatch(node -> node.condition() == NodeCondition.UP);
         return isConfirmed
+                && !hasOutdatedTasks
                 && diagnosis.nodes().stream()
                         .noneMatch(node -> node.condition() == NodeCondition.STARTING
                                 || node.unreachablePeers().stream()

@@ -41,6 +41,8 @@ final class BrokenCluster implements AutoCloseable {
         GROUP_WITHOUT_SHARDS,
         FULL_DISK_BEHIND_CUT,
         FAULT_ON_PAUSED_NODE,
+        MOVE_FROM_DEAD_NODE,
+        STALLING_LEADER,
         FAULT_AFTER_HAND_OVER,
         DISJOINT_GROUPS,
         OVERLAPPING_GROUPS,
@@ -128,7 +130,7 @@ final class BrokenCluster implements AutoCloseable {
                 .filter(node -> !group.nodeIds().contains(id(node)))
                 .findFirst()
                 .orElse(null);
-        int choice = random.nextInt(7);
+        int choice = random.nextInt(9);
         if (choice < 2 && outsider != null) {
             run("kill " + outsider);
             run("replica " + (choice == 0 ? "add " + group.name() : "move " + group.name() + " " + member) + " "
@@ -155,6 +157,17 @@ final class BrokenCluster implements AutoCloseable {
             moveShard();
             kvctl.cluster().runFor(1_500);
             inject(Situation.FAULT_AFTER_HAND_OVER, "isolate " + member);
+        } else if (choice == 6) {
+            run("join g4 " + shuffled.get(0) + " --wait");
+            run("kill " + shuffled.get(0));
+            kvctl.cluster().runFor(SETTLE_MS / 2);
+            inject(
+                    Situation.MOVE_FROM_DEAD_NODE,
+                    "replica move g4 " + shuffled.get(0) + " " + shuffled.get(1) + " --no-wait");
+        } else if (choice == 7) {
+            run("isolate n" + (1 + kvctl.diagnose().group(1).leaderId() % 3));
+            ingredients.add(Fault.SlowDisk.class);
+            inject(Situation.STALLING_LEADER, "disk leader:g1 slow 900ms");
         }
     }
 
@@ -235,6 +248,10 @@ final class BrokenCluster implements AutoCloseable {
     /** Returns whether a node is paused and the observer cannot know that. */
     boolean hasSilentNodes() {
         return !observer.equals(kvctl) && nodes.stream().anyMatch(node -> stateOf(node) == NodeRun.State.PAUSED);
+    }
+
+    boolean hasMovedReplicas() {
+        return transcript.indexOf("> replica ") >= 0;
     }
 
     void repairLinks() {

@@ -231,7 +231,11 @@ class DiagnosisTruthTest {
         boolean wasQualified = failure.err().replaceAll("\\s+", " ").contains("unless the pause hides")
                 && remedy.startsWith("resume")
                 && countRules(after) > countRules(before);
-        if (after.map().taker(shard) == null && !hasRevealedFailure && !wasQualified) {
+        // The remedy may also have let a user's move finish, whose target is full.
+        int groupId = after.map().shardGroups()[shard];
+        boolean hasMovedToFullNode = after.group(groupId).state() == GroupDiagnosis.State.FULL
+                && !after.group(groupId).members().equals(before.group(groupId).members());
+        if (after.map().taker(shard) == null && !hasMovedToFullNode && !hasRevealedFailure && !wasQualified) {
             assertThat(retry.code()).as("exit code of a put after '%s'", remedy).isZero();
         }
     }

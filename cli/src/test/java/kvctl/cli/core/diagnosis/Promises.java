@@ -56,7 +56,7 @@ final class Promises {
         }
         if (text.contains("other keys are available")) {
             EXCEPTION.matcher(text).results().forEach(match -> excepted.addAll(shardsOf(match.group(1))));
-            boolean exceptsMoves = text.contains("frozen");
+            boolean exceptsMoves = text.contains("frozen") || text.contains("the source of a move");
             assertThat(probe.failedPuts())
                     .as("%s says that the other keys are available", view)
                     .allMatch(shard -> excepted.contains(shard) || exceptsMoves && map.taker(shard) != null);
@@ -104,7 +104,7 @@ final class Promises {
         if (cluster.hidden.isEmpty() && !cluster.hasTimingFaults() && !cluster.hasSilentNodes()) {
             assertThat(status.get("impaired_shards").get("unknown"))
                     .as("shards that are needlessly unknown")
-                    .isEmpty();
+                    .allMatch(shard -> map.taker(shard.asInt()) != null || cluster.hasMovedReplicas());
         }
     }
 

@@ -16,6 +16,10 @@ record SideStatements(BrokenCluster cluster, ShardProbe probe) {
                     .as("groups that are said to keep a majority")
                     .allMatch(group -> group.nodeIds().stream().anyMatch(id -> cluster.isRunning("n" + id)));
         }
+        if (cluster.observer.equals(cluster.kvctl)
+                && cluster.ingredients.contains(BrokenCluster.Situation.STALLING_LEADER)) {
+            checkWhileWriting();
+        }
         if (cluster.hasTimingFaults() || !cluster.observer.equals(cluster.kvctl)) {
             return;
         }
@@ -25,6 +29,17 @@ record SideStatements(BrokenCluster cluster, ShardProbe probe) {
         if (views.get("migrations").contains("is complete")) {
             assertThat(cluster.run("wait migrated --timeout 1s").err()).doesNotContain("not finished");
         }
+        if (map.taker(0) != null && !probe.failedPuts().contains(0)) {
+            String key = ShardProbe.keyIn(0, map.shardGroups().length, "side");
+            String group = cluster.observe("locate " + key).out().replaceFirst("(?s).*? (g\\d) .*", "$1");
+            assertThat(cluster.run("put " + key + " 1 -o json").out())
+                    .as("a put where locate says")
+                    .contains('"' + group + '"');
+            cluster.run("wait leader-of:" + key + " --timeout 1s").assertSuccess();
+        }
+        if (cluster.ingredients.contains(BrokenCluster.Situation.MOVE_FROM_DEAD_NODE)) {
+            assertThat(views.get("status").replaceAll("\\s+", " ")).doesNotContain("g4: too few replicas");
+        }
         for (String row :
                 cluster.observe("locate a b c d").out().lines().skip(1).toList()) {
             List<String> cells = List.of(row.split(" +", -1));
@@ -33,6 +48,16 @@ record SideStatements(BrokenCluster cluster, ShardProbe probe) {
                         .as("the replicas in '%s'", row)
                         .contains(cells.get(3));
             }
+        }
+    }
+
+    /** A slow disk stalls its node only while something is written. */
+    private void checkWhileWriting() {
+        for (int i = 0; i < 6; i++) {
+            var unused = cluster.kvctl.client().putAsync("load" + i, "1");
+            cluster.kvctl.cluster().runFor(300);
+            assertThat(cluster.observe("status").out().replaceAll("\\s+", " "))
+                    .doesNotContain("connection from this machine", "no leader now");
         }
     }
 
