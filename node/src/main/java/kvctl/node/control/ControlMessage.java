@@ -169,8 +169,8 @@ public sealed interface ControlMessage {
         public static final Links UNMEASURED = new Links(false, List.of(), List.of());
     }
 
-    /** How much of a group's data a new replica has received. */
-    record LearnerProgress(int groupId, int nodeId, long matchIndex, long snapshotOffset, boolean isCaughtUp) {}
+    /** How much of a group's data a new replica has received, and how many committed entries it lacks. */
+    record LearnerProgress(int groupId, int nodeId, long matchIndex, long snapshotOffset, long lag) {}
 
     /** Measures a link. The reply repeats the sender's round and time. */
     record Ping(long round, long sentMs, boolean isReply) implements OfPlacement {}

@@ -102,7 +102,7 @@ final class PlacementMessageCodec {
             out.varint(learner.nodeId());
             out.varint(learner.matchIndex());
             out.varint(learner.snapshotOffset());
-            out.bool(learner.isCaughtUp());
+            out.varint(learner.lag());
         }
         writeAttempts(out, report.replacedAttempts());
     }
@@ -170,7 +170,7 @@ final class PlacementMessageCodec {
     private static List<LearnerProgress> readLearners(BytesReader in) throws ProtocolException {
         List<LearnerProgress> learners = new ArrayList<>();
         for (int remaining = in.count(5); remaining > 0; remaining--) {
-            learners.add(new LearnerProgress(readInt(in), readInt(in), in.varint(), in.varint(), in.bool()));
+            learners.add(new LearnerProgress(readInt(in), readInt(in), in.varint(), in.varint(), in.varint()));
         }
         return learners;
     }

@@ -305,7 +305,7 @@ final class PlacementAgent implements PlacementManager.Host {
                         peer.nodeId(),
                         peer.matchIndex(),
                         peer.snapshotOffset(),
-                        peer.matchIndex() >= status.commitIndex()));
+                        Math.max(0, status.commitIndex() - peer.matchIndex())));
     }
 
     // --- Disk measurements ---

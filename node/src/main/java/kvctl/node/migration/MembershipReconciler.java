@@ -1,9 +1,11 @@
 package kvctl.node.migration;
 
+import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.control.ControlMessageSender;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.controller.ReplicaAssignment;
@@ -97,11 +99,22 @@ public final class MembershipReconciler {
             sendToAllNodes(new ControlMessage.MembershipChangeReport(groupId, replicas.requestIndex(), nodeId));
             return;
         }
+        if (replacesVoterByFullNode(current.voterNodeIds(), next.voterNodeIds())) {
+            return;
+        }
         Set<MembershipRisk> risks = raft.assessMembershipRisks(groupId, members -> next, nowMs);
         if (!risks.contains(MembershipRisk.NEW_VOTER_LAGGING) && !risks.contains(MembershipRisk.QUORUM_UNRESPONSIVE)) {
             // A failure needs no handling: the group's leader, whichever node that is by then, checks again.
             raft.changeMembers(groupId, members -> next, CompletionCallback.IGNORE, nowMs);
         }
+    }
+
+    /** A full node accepts a few entries, so it can catch up with a small group, which it would then keep from writing. */
+    private boolean replacesVoterByFullNode(List<Integer> voterIds, List<Integer> nextVoterIds) {
+        return !nextVoterIds.containsAll(voterIds)
+                && nextVoterIds.stream()
+                        .anyMatch(id -> !voterIds.contains(id)
+                                && localGroups.diskWatermarks().freeSpaceLevelOf(id) == DiskSpaceTracker.Level.NONE);
     }
 
     /**

@@ -12,8 +12,9 @@ import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Measures the progress of the replicas that are being copied, whoever has asked for them. Progress is a higher match
- * index or snapshot offset than the copy has had before, so a copy that keeps starting over makes none.
+ * Measures the progress of the replicas that are being copied, whoever has asked for them. Progress is a higher
+ * snapshot offset, or a higher match index with a smaller lag, than the copy has had before. A copy that keeps starting
+ * over, or that never gains on the leader, therefore makes none.
  */
 final class CopyTracker {
     /** A copy is stalled after this many poll intervals without progress. */
@@ -38,6 +39,7 @@ final class CopyTracker {
         private boolean isPending;
         private Leader leader;
         private long matchIndex;
+        private long minLag = Long.MAX_VALUE;
         private long snapshotOffset;
         private int restartCount;
 
@@ -68,22 +70,30 @@ final class CopyTracker {
             return (DEADLINE_INTERVALS * intervalMs) << Math.min(MAX_DOUBLINGS, undoneCounts.getOrDefault(groupId, 0));
         }
 
-        private void record(Leader newLeader, @Nullable LearnerProgress progress) {
-            if (progress != null && progress.snapshotOffset() < snapshotOffset && restartCount < MAX_RESTARTS) {
-                restartCount++;
-                snapshotOffset = progress.snapshotOffset();
-            }
+        private void record(Leader newLeader, NodeReports reports) {
             leader = newLeader;
             pendingMs = nowMs;
-            isPending = progress == null || !progress.isCaughtUp();
-            if (progress != null
-                    && (!isPending
-                            || progress.matchIndex() > matchIndex
-                            || progress.snapshotOffset() > snapshotOffset)) {
-                matchIndex = Math.max(matchIndex, progress.matchIndex());
-                snapshotOffset = progress.snapshotOffset();
+            LearnerProgress progress = reports.progressOf(leader, targetId);
+            // A learner that has caught up needs only its promotion, which it does not get with a full disk.
+            isPending = progress == null || progress.lag() > 0 || reports.spareBytes(targetId) == 0;
+            if (progress != null && (recordProgress(progress) || !isPending)) {
                 progressMs = nowMs;
             }
+        }
+
+        private boolean recordProgress(LearnerProgress progress) {
+            boolean hasGained = progress.matchIndex() > matchIndex && progress.lag() < minLag;
+            boolean hasNewChunks = progress.snapshotOffset() > snapshotOffset;
+            if (hasGained) {
+                matchIndex = progress.matchIndex();
+                minLag = progress.lag();
+            }
+            if (hasGained
+                    || hasNewChunks
+                    || progress.snapshotOffset() < snapshotOffset && restartCount++ < MAX_RESTARTS) {
+                snapshotOffset = progress.snapshotOffset();
+            }
+            return hasGained || hasNewChunks;
         }
     }
 
@@ -108,7 +118,7 @@ final class CopyTracker {
             if (leader != null && !membership.assignmentOf(group).isComplete()) {
                 group.nodeIds().stream()
                         .filter(id -> !leader.group().voterIds().contains(id))
-                        .forEach(id -> track(leader, id).record(leader, reports.progressOf(leader, id)));
+                        .forEach(id -> track(leader, id).record(leader, reports));
             }
         }
         // A finished copy keeps its reservation until the target's reports include the space that it has taken.

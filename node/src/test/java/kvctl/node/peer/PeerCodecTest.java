@@ -82,7 +82,7 @@ class PeerCodecTest {
                         new ControlMessage.PlacementReport(5, 9, 0, 1, List.of(), List.of()),
                         true,
                         new ControlMessage.Links(true, List.of(1, 3), List.of(3)),
-                        List.of(new ControlMessage.LearnerProgress(2, 4, 17, MAX_LONG, false)),
+                        List.of(new ControlMessage.LearnerProgress(2, 4, 17, MAX_LONG, 3)),
                         Map.of(2, 1)),
                 new ControlMessage.Ping(7, -5, true),
                 new ControlMessage.Relayed(1, 3, new ControlMessage.LeadershipTransferRequest(2, 7, 1)),

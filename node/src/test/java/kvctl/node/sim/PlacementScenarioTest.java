@@ -402,6 +402,16 @@ class PlacementScenarioTest {
     }
 
     @Test
+    void fullTargetThatHasCaughtUpIsNotPromoted() {
+        start(REPAIRABLE + "groups: {g1: [n1, n2, n3]}", 5, id -> "host: db" + id);
+        cluster.crashNode(3);
+        cluster.await("a replacement", () -> hasReplicas(5), MINUTE_MS);
+        cluster.server(5).disk().setFreeBytes(0);
+
+        awaitVoters(1, "1,2,4");
+    }
+
+    @Test
     void lastingFaultsCoverEveryFaultThatUsersCanInject() {
         assertThat(Stream.of(LastingFault.Kind.values()).flatMap(kind -> kind.injectedAs.stream()))
                 .contains(Fault.OfLink.class.getPermittedSubclasses())
