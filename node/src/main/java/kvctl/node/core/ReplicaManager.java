@@ -27,6 +27,7 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.Hello;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.ElectionTimeoutSource;
+import kvctl.raft.Members;
 import kvctl.raft.Members.Member;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftConfig;
@@ -242,9 +243,11 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         if (assignment == null || assignment.isComplete()) {
             return null;
         }
-        List<Integer> voterIds = raft.groupIds().contains(groupId)
-                ? raft.replicaStatus(groupId).members().voterNodeIds()
-                : List.of();
+        Members members =
+                raft.groupIds().contains(groupId) ? raft.replicaStatus(groupId).members() : Members.UNKNOWN;
+        // A joint configuration needs its old voters too.
+        List<Integer> voterIds =
+                members.nodeIds().stream().filter(members::hasVoterOnNode).toList();
         // A new replica knows no membership until a leader has reached it.
         return voterIds.isEmpty() ? assignment.previousNodeIds() : voterIds;
     }

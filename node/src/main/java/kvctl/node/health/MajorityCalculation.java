@@ -44,7 +44,7 @@ final class MajorityCalculation {
         this.claimedLeader = findClaimedLeader();
         NodeReport.Replica leader = replicas.get(claimedLeader);
         List<Integer> reported = findReportedVoters();
-        this.isVoterListKnown = reported != null && leader != null;
+        this.isVoterListKnown = reported != null;
         this.members = reported != null ? reported : leader == null ? group.nodeIds() : inferVoters(leader);
         // A leader in term 0 was not elected, and needs no majority. A Redis master that runs as a program is one.
         this.quorum = leader != null && leader.term() == 0 ? 1 : members.size() / 2 + 1;
@@ -71,9 +71,14 @@ final class MajorityCalculation {
                 ? claimedLeader
                 : reports.keySet().stream()
                         .filter(id -> reports.get(id).status() != null)
-                        .max(Comparator.comparingLong(this::lastLogIndexOf))
+                        .max(Comparator.<Integer>comparingLong(this::lastLogIndexOf)
+                                .thenComparing(id -> votersReportedBy(id) != null))
                         .orElse(0);
-        NodeStatus status = sourceId == 0 ? null : reports.get(sourceId).status();
+        return sourceId == 0 ? null : votersReportedBy(sourceId);
+    }
+
+    private @Nullable List<Integer> votersReportedBy(int nodeId) {
+        NodeStatus status = reports.get(nodeId).status();
         return status == null
                 ? null
                 : status.changingGroups().stream()
@@ -117,7 +122,8 @@ final class MajorityCalculation {
                         id -> !network.effectBetween(claimedLeader, id).isAtLeast(FaultEffect.DISRUPTS))
                 : findLargestStar(writable, FaultEffect.DISRUPTS);
         boolean isUndecided = dependsOnNextLeader(isLed, voters, writable.size() >= quorum)
-                || connected.size() >= quorum && !canClientsFind(connected);
+                || connected.size() >= quorum && !canClientsFind(connected)
+                || connected.size() >= quorum && writable.size() < quorum && mayGainVoterWithSpace(connected);
         Certainty certainty =
                 isUndecided ? Certainty.NONE : assessCertainty(isLed, writable.size() >= quorum ? writable : connected);
         State state;
@@ -160,6 +166,13 @@ final class MajorityCalculation {
                         .filter(id -> network.connectedTo(id, voters).size() >= quorum)
                         .anyMatch(id -> isWritable
                                 != (network.connectedTo(id, withSpace).size() >= quorum));
+    }
+
+    private boolean mayGainVoterWithSpace(List<Integer> connected) {
+        return group.nodeIds().stream()
+                .anyMatch(id -> !members.contains(id)
+                        && is(id, NodeCondition.UP)
+                        && !network.connectedTo(id, connected).isEmpty());
     }
 
     /** Returns whether a node that clients ask can know the leader. They ask the targets of a move, and not its sources. */

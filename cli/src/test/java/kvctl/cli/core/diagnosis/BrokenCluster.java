@@ -71,6 +71,9 @@ final class BrokenCluster implements AutoCloseable {
     private final SplittableRandom random;
     private final List<String> nodes;
 
+    /** The nodes whose disk will stop them. One other node stays, so that there is something to ask. */
+    private final Set<String> doomed = new TreeSet<>();
+
     private boolean hasBrokenLinks;
 
     BrokenCluster(long seed, Path home) {
@@ -227,6 +230,10 @@ final class BrokenCluster implements AutoCloseable {
         return kvctl.cluster().stateOf(node);
     }
 
+    long countRunning() {
+        return nodes.stream().filter(this::isRunning).count();
+    }
+
     boolean isRunning(String node) {
         return stateOf(node) == NodeRun.State.RUNNING;
     }
@@ -245,9 +252,18 @@ final class BrokenCluster implements AutoCloseable {
                                 .contains(kind));
     }
 
-    /** Returns whether a node is paused and the observer cannot know that. */
+    /** Returns whether a node is paused, or is down behind a fault, and the observer cannot know that. */
     boolean hasSilentNodes() {
-        return !observer.equals(kvctl) && nodes.stream().anyMatch(node -> stateOf(node) == NodeRun.State.PAUSED);
+        return !observer.equals(kvctl)
+                && nodes.stream()
+                        .anyMatch(node -> stateOf(node) == NodeRun.State.PAUSED
+                                || !isRunning(node)
+                                        && !kvctl.diagnose().faults().isEmpty());
+    }
+
+    /** Returns whether two polls must agree. A full leader behind a cut keeps handing over to a node that cannot win. */
+    boolean isSteady() {
+        return !hasTimingFaults() && (hidden.isEmpty() || !ingredients.contains(Situation.FULL_DISK_BEHIND_CUT));
     }
 
     boolean hasMovedReplicas() {
@@ -262,7 +278,10 @@ final class BrokenCluster implements AutoCloseable {
     private void injectFault() {
         List<String> two = pick(2);
         String node = two.get(0);
-        boolean isLast = nodes.stream().filter(this::isRunning).count() == 1;
+        boolean isLast = nodes.stream()
+                        .filter(each -> isRunning(each) && !doomed.contains(each))
+                        .count()
+                <= 1;
         if (!isRunning(node) || isLast) {
             return;
         }
@@ -284,6 +303,10 @@ final class BrokenCluster implements AutoCloseable {
                 pickOne(List.of(node, node, "all", node + "-" + two.get(1), node + ">" + two.get(1), node + ">all"));
         String target = random.nextInt(3) == 0 && isRunning(two.get(1)) ? String.join(",", two) : node;
 
+        if (kind == Fault.FailingDisk.class) {
+            target = countRunning() - doomed.size() > 2 ? target : node;
+            doomed.addAll(List.of(target.split(",", -1)));
+        }
         ingredients.add(kind);
         SimulatedShell.CommandResult result = run(pickOne(FaultCommands.of(kind))
                 .replace("LINK", "'" + link + "'")
@@ -302,7 +325,10 @@ final class BrokenCluster implements AutoCloseable {
     /** Records the sentence that a fault command prints, which the emulated process commands leave out. */
     private void predict() {
         // A failure of the network stays invisible behind a fault on the same link, and for its first seconds.
+        long running = countRunning();
         prediction = hasBrokenLinks ? null : kvctl.describeDiagnosis().effect();
+        // A failing disk may stop its node in the middle of the poll.
+        prediction = countRunning() == running ? prediction : null;
         transcript.append("(predicted: ").append(prediction).append(")\n");
     }
 

@@ -94,7 +94,7 @@ class DiagnosisTruthTest {
     private void checkCluster() throws IOException {
         Diagnosis diagnosis = cluster.observer.diagnose();
         checkNodes(diagnosis);
-        if (!cluster.hasTimingFaults()) {
+        if (cluster.isSteady()) {
             TerminalViews.checkAgreement(cluster, diagnosis);
         }
         Map<String, String> views = new LinkedHashMap<>();
@@ -231,11 +231,8 @@ class DiagnosisTruthTest {
         boolean wasQualified = failure.err().replaceAll("\\s+", " ").contains("unless the pause hides")
                 && remedy.startsWith("resume")
                 && countRules(after) > countRules(before);
-        // The remedy may also have let a user's move finish, whose target is full.
-        int groupId = after.map().shardGroups()[shard];
-        boolean hasMovedToFullNode = after.group(groupId).state() == GroupDiagnosis.State.FULL
-                && !after.group(groupId).members().equals(before.group(groupId).members());
-        if (after.map().taker(shard) == null && !hasMovedToFullNode && !hasRevealedFailure && !wasQualified) {
+
+        if (after.map().taker(shard) == null && !hasRevealedFailure && !wasQualified) {
             assertThat(retry.code()).as("exit code of a put after '%s'", remedy).isZero();
         }
     }

@@ -38,8 +38,7 @@ final class LiveViews {
                 TopRenderer.render(new TestConsole().console(), snapshot, new WriteRateTracker(), view, 1000, 80));
         JsonNode json = new JsonMapper().readTree(SnapshotJsonEncoder.encodeSnapshot(snapshot, 0, text -> true));
         cluster.transcript.append(screen).append('\n');
-        // A fault that depends on timing makes any two polls differ.
-        if (!cluster.hasTimingFaults()) {
+        if (cluster.isSteady()) {
             checkTop(screen, expected);
             checkWebUi(json, expected);
         }
