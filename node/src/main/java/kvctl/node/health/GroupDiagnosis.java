@@ -102,9 +102,12 @@ public record GroupDiagnosis(
         return state == State.NO_MAJORITY || state == State.FULL;
     }
 
-    /** Returns the margin that a node may report. An outsider cannot see whether members without a leader are connected. */
+    /**
+     * Returns the margin that a node may report, which knows only its own faults and links. Without a leader, no failure
+     * is known to be tolerated, and an outsider cannot even see whether the members are connected.
+     */
     public int marginSeenBy(int nodeId) {
-        return leaderId == 0 && !members.contains(nodeId) ? Math.min(-1, margin) : margin;
+        return leaderId != 0 ? margin : Math.min(members.contains(nodeId) ? 0 : -1, margin);
     }
 
     public boolean reportsRoles() {

@@ -97,6 +97,9 @@ public final class ListMigrationsCommand implements Callable<Integer> {
                     continue;
                 }
                 ShardStatus target = view.statusInTargetGroup(shard);
+                // A target without a leader reports no progress, although it may have taken the shard over.
+                boolean isHandedOver = view.isHandedOver(shard)
+                        || diagnosis.shards().get(shard).isHandedOver();
                 Long copiedBefore = measureRate ? before.get(shard) : null;
                 rows.writeRow(
                         List.of(),
@@ -104,9 +107,9 @@ public final class ListMigrationsCommand implements Callable<Integer> {
                         view.groupName(map.shardGroups()[shard]),
                         view.groupName(map.movingTo()[shard]),
                         status == null
-                                ? migrationPhase(view, shard)
+                                ? isHandedOver ? "installed" : migrationPhase(view, shard)
                                 : status.phase().word(),
-                        (long) (view.migrationProgress(shard) * 100),
+                        isHandedOver ? 100L : (long) (view.migrationProgress(shard) * 100),
                         target == null ? null : (Object) target.copiedBytes(),
                         target == null ? null : (Object) target.totalBytes(),
                         copiedBefore == null || target == null
@@ -115,7 +118,7 @@ public final class ListMigrationsCommand implements Callable<Integer> {
                         describeWait(view, diagnosis, shard));
             }
             rows.writeTrailingField("configuration", map.number());
-            rows.writeTrailingField("paused", map.steering().paused());
+            rows.writeTrailingField("paused", map.steering().needsResume());
             rows.writeTrailingField("limit_bytes_per_s", map.steering().bytesPerS());
         }
         printIdlePausedOrThrottledNotes(map);
@@ -128,7 +131,7 @@ public final class ListMigrationsCommand implements Callable<Integer> {
                 : shell.describe(diagnosis)
                         .causeFinder()
                         .findObstacle(diagnosis.shards().get(shard));
-        return obstacle == null ? view.migrationWaitReason(shard) : "a repair: " + obstacle;
+        return obstacle == null ? view.migrationWaitReason(shard) : "a repair, to finish: " + obstacle;
     }
 
     private Map<Integer, MigrationStatus> fetchPhases(ShardStatusView view) {
@@ -152,9 +155,7 @@ public final class ListMigrationsCommand implements Callable<Integer> {
     private static String migrationPhase(ShardStatusView view, int shard) {
         ShardStatus owner = view.statusInOwningGroup(shard);
         ShardStatus target = view.statusInTargetGroup(shard);
-        if (view.isHandedOver(shard)) {
-            return "installed";
-        }
+
         if (owner != null && owner.state().equals("frozen")) {
             return "frozen";
         }

@@ -519,10 +519,10 @@ final class DoctorChecks {
             String advice =
                     (store.lasts() ? "Free up space on its disk or enlarge it" : "Give it more memory in the topology")
                             + ", or delete keys.";
-            NodeDiagnosis diagnosed = diagnosis.node(node.info().nodeId());
-            if (diagnosed.condition() == NodeCondition.FULL
-                    && !diagnosed.causes().isEmpty()) {
-                reportCondition(PROBLEM, diagnosis, diagnosed);
+            NodeDiagnosis filled =
+                    diagnosis.asFilledByFault(diagnosis.node(node.info().nodeId()));
+            if (filled != null) {
+                reportCondition(PROBLEM, diagnosis, filled);
             } else if (store.isFull()) {
                 addFinding(
                         PROBLEM,

@@ -22,6 +22,7 @@ final class GroupStatusPrinter {
 
     static void print(Shell shell, ClusterView view, Diagnosis diagnosis) {
         shell.console().println("");
+        ShardMap serving = diagnosis.servingMap();
         try (RowWriter rows = shell.openRowWriter(
                 "groups",
                 Column.ofText("group"),
@@ -34,13 +35,18 @@ final class GroupStatusPrinter {
                 ClusterView.Node leader = view.node(group.leaderId());
                 NodeStatus.Replica replica =
                         leader == null ? null : leader.replica(group.group().groupId());
+                // A node does not count the keys of a frozen shard.
+                boolean hasKeyCount = replica != null
+                        && !group.isController()
+                        && diagnosis.shards().stream()
+                                .noneMatch(shard -> shard.isFrozen() && group.equals(shard.owner()));
                 rows.writeRow(
                         List.of(Color.PLAIN, leader == null || group.needsRepair() ? Color.RED : Color.GREEN),
                         group.name(),
                         describeLeader(diagnosis, group),
                         replica == null ? null : (Object) replica.term(),
-                        countShards(view.map(), group.group()),
-                        replica == null || group.isController() ? null : (Object) replica.keys(),
+                        countShards(serving, group.group()),
+                        hasKeyCount ? (Object) replica.keys() : null,
                         describeReplicas(diagnosis, group));
             }
         }

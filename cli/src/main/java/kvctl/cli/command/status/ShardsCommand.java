@@ -42,7 +42,11 @@ public final class ShardsCommand implements Callable<Integer> {
     public Integer call() {
         ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
         Console console = shell.console();
-        Diagnosis diagnosis = shell.isTableOutput() ? shell.connection().diagnose(view.cluster()) : null;
+        Diagnosis known = shell.isTableOutput() || view.shardMap().moves() > 0
+                ? shell.connection().diagnose(view.cluster())
+                : null;
+        // Output for programs keeps the states that the nodes report.
+        Diagnosis diagnosis = shell.isTableOutput() ? known : null;
         if (console.isStdoutTty() && shell.isTableOutput()) {
             new ShardGrid(console, view.shardMap()).draw();
         }
@@ -57,7 +61,8 @@ public final class ShardsCommand implements Callable<Integer> {
                 Column.ofInteger("reads"),
                 Column.ofInteger("writes"))) {
             for (int shard = 0; shard < view.shardMap().shardGroups().length; shard++) {
-                boolean isHandedOver = view.isHandedOver(shard);
+                boolean isHandedOver =
+                        known != null && known.shards().get(shard).isHandedOver();
                 ShardStatus status = isHandedOver ? view.statusInTargetGroup(shard) : view.statusInOwningGroup(shard);
                 GroupDiagnosis outage = findUnavailableOwner(
                         diagnosis,

@@ -14,6 +14,7 @@ import kvctl.cluster.local.NodeRun;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.health.GroupDiagnosis.State;
 import kvctl.node.health.NodeCondition;
+import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.PlacementTask;
@@ -54,6 +55,10 @@ public final class CauseFinder {
         for (FaultStatus fault : diagnosis.otherFaults()) {
             causes.add(Cause.of(DiagnosisText.faultName(fault) + " is active.").withUndo(heal(List.of(fault))));
         }
+        diagnosis.faults().stream()
+                .map(this::ofEndedPart)
+                .filter(Objects::nonNull)
+                .forEach(causes::add);
         if (!isSplit || !splitting.isEmpty()) {
             causes.addAll(ofBrokenLinks(isSplit));
         }
@@ -63,6 +68,20 @@ public final class CauseFinder {
         causes.addAll(ofPlacement(true));
         causes.addAll(ofPlacement(false));
         return causes;
+    }
+
+    /** Names the nodes on which a restart has ended a disk or clock fault whose command still lists them. */
+    private @Nullable Cause ofEndedPart(FaultStatus fault) {
+        List<String> words = List.of(fault.description().split("[ ,]", -1));
+        List<String> names = diagnosis.nodes().stream()
+                .filter(node -> node.condition().responds() && words.contains(node.name()))
+                .filter(node -> fault.rules().stream()
+                        .allMatch(rule -> rule.fault() instanceof Fault.OfNode own && own.node() != node.nodeId()))
+                .map(NodeDiagnosis::name)
+                .toList();
+        return names.isEmpty() || fault.rules().isEmpty()
+                ? null
+                : Cause.of(DiagnosisText.faultName(fault) + " has ended on " + DiagnosisText.list(names, "and") + ".");
     }
 
     private static List<Object> causeKey(NodeDiagnosis node) {
@@ -175,7 +194,7 @@ public final class CauseFinder {
             causes.add(Cause.of("The move of " + DiagnosisText.shardNames(shards)
                     + (first.owner() == null ? "" : " from " + first.owner().name()) + " to "
                     + first.target().name()
-                    + (obstacle == null ? " has not finished." : " is stuck, because " + obstacle + ".")));
+                    + (obstacle == null ? " has not finished." : " can't finish, because " + obstacle + ".")));
         }
         if (diagnosis.areMovesPaused()) {
             MigrationPhase phase = diagnosis.map().steering().pauseAt();

@@ -216,6 +216,17 @@ public final class Diagnosis {
                         < group.connected().size();
     }
 
+    /** Returns a node as it would be diagnosed for its full disk alone, or null unless a fault has filled that disk. */
+    public @Nullable NodeDiagnosis asFilledByFault(NodeDiagnosis node) {
+        List<FaultStatus> causes = faults.stream()
+                .filter(fault -> hasRule(fault, rule -> fillsDisk(rule, node.nodeId())))
+                .toList();
+        return causes.isEmpty()
+                ? null
+                : new NodeDiagnosis(
+                        node.nodeId(), node.name(), NodeCondition.FULL, node.process(), false, List.of(), causes);
+    }
+
     private static boolean fillsDisk(Fault rule, int nodeId) {
         return rule instanceof Fault.FullDisk && rule.concerns(nodeId);
     }
@@ -232,7 +243,7 @@ public final class Diagnosis {
     public ShardMap servingMap() {
         int[] groupIds = map.shardGroups().clone();
         shards.stream()
-                .filter(shard -> shard.server() != null)
+                .filter(ShardDiagnosis::isHandedOver)
                 .forEach(shard ->
                         groupIds[shard.shardId()] = shard.server().group().groupId());
         return new ShardMap(

@@ -6,6 +6,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.NodeCondition;
 import kvctl.node.topology.FailureDomains;
 import kvctl.node.topology.FailureDomains.Domain;
 import kvctl.protocol.ShardMap;
@@ -104,11 +105,15 @@ public final class DomainDiagnosis {
         for (ShardMap.Group group : concentrated) {
             List<Domain> needed = domains.domainsNeededBy(nodeIdsAfterRebalance(group));
             if (needed.isEmpty()) {
-                return text.quoteCommand("rebalance") + " spreads the replicas.";
+                boolean areAllUp = diagnosis.nodes().stream().allMatch(node -> node.condition() == NodeCondition.UP);
+                return text.quoteCommand("rebalance") + " spreads the replicas"
+                        + (areAllUp ? "." : " once all nodes are up.");
             }
             stillNeeded.addAll(needed);
         }
-        return "It needs more " + commonKind(stillNeeded) + "s.";
+        boolean isSizeToBlame = zonesAndHosts().size() >= GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE
+                && concentrated.stream().allMatch(group -> group.nodeIds().size() % 2 == 0);
+        return "It needs more " + commonKind(stillNeeded) + (isSizeToBlame ? "s, or an odd number of replicas." : "s.");
     }
 
     /** Returns the nodes that a rebalance would give a group, ignoring their load. It first grows a small group. */

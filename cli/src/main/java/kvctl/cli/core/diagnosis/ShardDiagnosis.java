@@ -14,12 +14,14 @@ import org.jspecify.annotations.Nullable;
  * @param server the group on which the verdict depends, or null if the shard is frozen or belongs to no group
  * @param owner the group that the shard map names, or null if it names none
  * @param target the group to which the shard is moving, or null
+ * @param isHandedOver whether a node has reported that the target has taken the shard over
  */
 public record ShardDiagnosis(
         int shardId,
         @Nullable GroupDiagnosis server,
         @Nullable GroupDiagnosis owner,
-        @Nullable GroupDiagnosis target) {
+        @Nullable GroupDiagnosis target,
+        boolean isHandedOver) {
     /** The availability of a shard. Scripts depend on the {@linkplain #word names}. */
     public enum Verdict {
         AVAILABLE,
@@ -45,7 +47,8 @@ public record ShardDiagnosis(
         // A target that could not be asked may have taken over a shard that its source does not serve.
         boolean mayBeHandedOver =
                 target != null && target.state() == State.UNKNOWN && (server == null || server.needsRepair());
-        return new ShardDiagnosis(shardId, isHandedOver || mayBeHandedOver ? target : server, owner, target);
+        return new ShardDiagnosis(
+                shardId, isHandedOver || mayBeHandedOver ? target : server, owner, target, isHandedOver);
     }
 
     public boolean isFrozen() {

@@ -122,7 +122,15 @@ final class FailureDomainStatusTest {
     void rebalanceIsNotSuggestedIfDomainsAreTooFew() {
         assertThat(status("nodes: {n1: {host: x}, n2: {host: x}, n3: {host: y}}"))
                 .contains("loss of host x (needed by every group). It needs more hosts.");
-        assertThat(status(ZONES + "groups: {g1: [a1, b1, c1, c2]}")).contains("It needs more zones.");
+        assertThat(status(ZONES + "groups: {g1: [a1, b1, c1, c2]}"))
+                .contains("It needs more zones, or an odd number of replicas.");
+    }
+
+    @Test
+    void rebalanceIsNotPromisedWhileItsTargetsAreDown() {
+        down = List.of("c1", "c2");
+        assertThat(status(ZONES + "groups: {g1: [a1, a2, b1]}"))
+                .contains("spreads the replicas once all nodes are up.");
     }
 
     @Test

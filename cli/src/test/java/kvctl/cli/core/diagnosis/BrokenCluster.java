@@ -43,6 +43,7 @@ final class BrokenCluster implements AutoCloseable {
         FAULT_ON_PAUSED_NODE,
         MOVE_FROM_DEAD_NODE,
         STALLING_LEADER,
+        RESTART_UNDER_FAULT,
         FAULT_AFTER_HAND_OVER,
         DISJOINT_GROUPS,
         OVERLAPPING_GROUPS,
@@ -171,6 +172,12 @@ final class BrokenCluster implements AutoCloseable {
             run("isolate n" + (1 + kvctl.diagnose().group(1).leaderId() % 3));
             ingredients.add(Fault.SlowDisk.class);
             inject(Situation.STALLING_LEADER, "disk leader:g1 slow 900ms");
+        } else if (choice == 8) {
+            run("disk " + shuffled.get(0) + "," + shuffled.get(1) + " full");
+            run("kill " + shuffled.get(0));
+            run("start " + shuffled.get(0));
+            ingredients.add(Situation.RESTART_UNDER_FAULT);
+            kvctl.cluster().runFor(SETTLE_MS);
         }
     }
 

@@ -26,6 +26,7 @@ import kvctl.node.health.NodeCondition;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.AfterAll;
@@ -148,7 +149,7 @@ class DiagnosisTruthTest {
 
     /**
      * Returns the highest value of the metric for each group, which is what the alerting rules use. Each node computes it
-     * from the peers that it reaches, and knows only its own faults, so the effect of timing faults is left out.
+     * from the peers that it reaches, and knows only its own faults, so under timing faults only leaderless groups count.
      */
     private Map<Integer, Integer> readCanLoseMetrics() {
         Diagnosis truth = cluster.kvctl.diagnose();
@@ -157,7 +158,7 @@ class DiagnosisTruthTest {
                 cluster.nodes().stream().filter(cluster::isRunning).toList();
         Collection<NodeStatus> statuses =
                 cluster.kvctl.cluster().look(running, 1_000).answers().values();
-        for (NodeStatus own : cluster.hasTimingFaults() ? List.<NodeStatus>of() : statuses) {
+        for (NodeStatus own : statuses) {
             List<NodeStatus> reached = statuses.stream()
                     .filter(peer -> truth.network().areConnected(own.nodeId(), peer.nodeId()))
                     .toList();
@@ -171,7 +172,16 @@ class DiagnosisTruthTest {
                         Math::max);
             }
         }
-        return highest;
+        highest.forEach((groupId, canLose) -> {
+            if (statuses.stream()
+                    .flatMap(status -> status.replicas().stream())
+                    .noneMatch(replica -> replica.groupId() == groupId && replica.is(Role.LEADER))) {
+                assertThat(canLose)
+                        .as("the metric of group %d, which has no leader", groupId)
+                        .isNotPositive();
+            }
+        });
+        return cluster.hasTimingFaults() ? Map.of() : highest;
     }
 
     private void checkCausesAreMentioned(Diagnosis diagnosis, Map<String, String> views) {

@@ -26,12 +26,19 @@ record SideStatements(BrokenCluster cluster, ShardProbe probe) {
         if (views.get("shards").lines().anyMatch(line -> line.matches(" *0 +g\\d +frozen .*"))) {
             assertThat(probe.failedPuts()).as("shard 0 is shown as frozen").contains(0);
         }
+        if (cluster.ingredients.contains(BrokenCluster.Situation.RESTART_UNDER_FAULT)
+                && cluster.countRunning() == cluster.nodes().size()) {
+            assertThat(views.get("faults")).contains("has ended on n");
+        }
+        if (map.taker(0) != null) {
+            checkMove(map, views);
+        }
         if (views.get("migrations").contains("is complete")) {
             assertThat(cluster.run("wait migrated --timeout 1s").err()).doesNotContain("not finished");
         }
         if (map.taker(0) != null && !probe.failedPuts().contains(0)) {
             String key = ShardProbe.keyIn(0, map.shardGroups().length, "side");
-            String group = cluster.observe("locate " + key).out().replaceFirst("(?s).*? (g\\d) .*", "$1");
+            String group = locateShardZero(map);
             assertThat(cluster.run("put " + key + " 1 -o json").out())
                     .as("a put where locate says")
                     .contains('"' + group + '"');
@@ -51,6 +58,23 @@ record SideStatements(BrokenCluster cluster, ShardProbe probe) {
         }
     }
 
+    private void checkMove(ShardMap map, Map<String, String> views) {
+        assertThat(cluster.run("migrations -o json").out())
+                .contains("\"paused\":" + views.get("status").contains("Moves are paused"));
+        assertThat(views.get("shards")).containsPattern("\n +0 +" + locateShardZero(map) + " ");
+        if (views.get("status").contains("is frozen")) {
+            assertThat(views.get("status"))
+                    .as("a count of keys that omits the frozen shard")
+                    .doesNotContainPattern("\n" + map.owner(0).name() + " +n\\d( +\\d+){3} ");
+        }
+    }
+
+    private String locateShardZero(ShardMap map) {
+        return cluster.observe("locate " + ShardProbe.keyIn(0, map.shardGroups().length, "side"))
+                .out()
+                .replaceFirst("(?s).*? (g\\d) .*", "$1");
+    }
+
     /** A slow disk stalls its node only while something is written. */
     private void checkWhileWriting() {
         for (int i = 0; i < 6; i++) {
@@ -62,7 +86,7 @@ record SideStatements(BrokenCluster cluster, ShardProbe probe) {
     }
 
     private void checkDoctor(String findings) {
-        assertThat(findings).doesNotContain("nodes run an older release", "an older release on");
+        assertThat(findings).doesNotContain("nodes run an older release", "an older release on", "Free up space");
         if (!cluster.hidden.isEmpty() || !cluster.nodes().stream().allMatch(cluster::isRunning)) {
             assertThat(findings.lines().filter(line -> line.matches("ok\t(faults|disk|clocks)\t.*")))
                     .as("passed checks that have skipped a node")
