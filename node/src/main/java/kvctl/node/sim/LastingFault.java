@@ -1,7 +1,6 @@
 package kvctl.node.sim;
 
 import java.util.List;
-import kvctl.protocol.Fault;
 
 /**
  * A fault at the end of a run, to which automatic placement must respond.
@@ -11,30 +10,22 @@ import kvctl.protocol.Fault;
 record LastingFault(Kind kind, Onset onset, List<Integer> nodeIds) {
     /** What a fault does. */
     enum Kind {
-        CRASH(Fault.FailingDisk.class),
+        CRASH,
         LOST_DOMAIN,
         PAUSE,
         ISOLATION,
-        CUT_LINK(Fault.Cut.class),
-        ONE_WAY_CUT(Fault.Clog.class),
-        LOSSY_LINK(Fault.Drop.class),
-        DELAYED_LINK(Fault.Delay.class, Fault.Throttle.class),
-        UNORDERED_LINK(Fault.Duplicate.class, Fault.Reorder.class),
-        SLOW_DISK(Fault.SlowDisk.class),
+        CUT_LINK,
+        ONE_WAY_CUT,
+        LOSSY_LINK,
+        DELAYED_LINK,
+        UNORDERED_LINK,
+        SLOW_DISK,
         ALL_DISKS_SLOW,
-        FULL_DISK(Fault.FullDisk.class),
+        FULL_DISK,
         /** The nodes have little spare space, which may or may not suffice for a replica. */
         SMALL_DISKS,
         /** The node's clock keeps jumping ahead. */
-        FAST_CLOCK(Fault.ClockJump.class, Fault.ClockRate.class);
-
-        /** The faults that users can inject, and that have the same effect if they last. */
-        @SuppressWarnings("ImmutableEnumChecker") // The list is immutable.
-        final List<Class<?>> injectedAs;
-
-        Kind(Class<?>... injectedAs) {
-            this.injectedAs = List.of(injectedAs);
-        }
+        FAST_CLOCK;
 
         boolean silencesNodes() {
             return compareTo(ISOLATION) <= 0;

@@ -50,7 +50,12 @@ final class LastingFaultInjector {
         Onset onset = pick(List.of(Onset.values()));
         Kind kind = pick(List.of(Kind.values()));
         if (onset == Onset.DURING_ACTION || random.nextInt(onset == Onset.AT_ONCE ? 4 : 2) > 0) {
-            addAtRandomNodes(random.nextInt(3) > 0 ? Kind.CRASH : pick(List.of(Kind.values())), Onset.AT_ONCE);
+            Kind first = switch (random.nextInt(3)) {
+                case 0 -> pick(List.of(Kind.values()));
+                case 1 -> Kind.LOST_DOMAIN;
+                default -> Kind.CRASH;
+            };
+            addAtRandomNodes(first, Onset.AT_ONCE);
         }
         if (onset == Onset.DURING_ACTION && kind != Kind.SMALL_DISKS) {
             kindDuringAction = kind;

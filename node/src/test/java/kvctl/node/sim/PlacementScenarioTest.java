@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.IntSummaryStatistics;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import kvctl.client.KvClient;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.placement.PlacementManager;
@@ -413,7 +413,27 @@ class PlacementScenarioTest {
 
     @Test
     void lastingFaultsCoverEveryFaultThatUsersCanInject() {
-        assertThat(Stream.of(LastingFault.Kind.values()).flatMap(kind -> kind.injectedAs.stream()))
+        Map<LastingFault.Kind, List<Class<?>>> sameEffect = Map.of(
+                LastingFault.Kind.CRASH,
+                List.of(Fault.FailingDisk.class),
+                LastingFault.Kind.CUT_LINK,
+                List.of(Fault.Cut.class),
+                LastingFault.Kind.ONE_WAY_CUT,
+                List.of(Fault.Clog.class),
+                LastingFault.Kind.LOSSY_LINK,
+                List.of(Fault.Drop.class),
+                LastingFault.Kind.DELAYED_LINK,
+                List.of(Fault.Delay.class, Fault.Throttle.class),
+                LastingFault.Kind.UNORDERED_LINK,
+                List.of(Fault.Duplicate.class, Fault.Reorder.class),
+                LastingFault.Kind.SLOW_DISK,
+                List.of(Fault.SlowDisk.class),
+                LastingFault.Kind.FULL_DISK,
+                List.of(Fault.FullDisk.class),
+                LastingFault.Kind.FAST_CLOCK,
+                List.of(Fault.ClockJump.class, Fault.ClockRate.class));
+
+        assertThat(sameEffect.values().stream().flatMap(List::stream))
                 .contains(Fault.OfLink.class.getPermittedSubclasses())
                 .contains(Fault.OfNode.class.getPermittedSubclasses());
     }

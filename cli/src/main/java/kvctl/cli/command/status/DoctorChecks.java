@@ -270,12 +270,10 @@ final class DoctorChecks {
                         && !lost.groups().contains(group.name()))
                 .toList();
         if (!unavailable.isEmpty()) {
+            boolean mayWork = unavailable.stream()
+                    .allMatch(group -> group.state() == GroupDiagnosis.State.UNKNOWN && group.leaderId() != 0);
             addFinding(
-                    unavailable.stream()
-                                    .allMatch(group ->
-                                            group.state() == GroupDiagnosis.State.UNKNOWN && group.leaderId() != 0)
-                            ? WARNING
-                            : PROBLEM,
+                    mayWork ? WARNING : PROBLEM,
                     null,
                     storesKeys(view.map(), unavailable) ? text.availability() : text.describeUnavailable(unavailable),
                     adviseOnUnavailableGroups(view, diagnosis, unavailable));
