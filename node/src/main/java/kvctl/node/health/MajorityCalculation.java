@@ -122,8 +122,7 @@ final class MajorityCalculation {
                         id -> !network.effectBetween(claimedLeader, id).isAtLeast(FaultEffect.DISRUPTS))
                 : findLargestStar(writable, FaultEffect.DISRUPTS);
         boolean isUndecided = dependsOnNextLeader(isLed, voters, writable.size() >= quorum)
-                || connected.size() >= quorum && !canClientsFind(connected)
-                || connected.size() >= quorum && writable.size() < quorum && mayGainVoterWithSpace(connected);
+                || dependsOnReplicaMove(connected, writable);
         Certainty certainty =
                 isUndecided ? Certainty.NONE : assessCertainty(isLed, writable.size() >= quorum ? writable : connected);
         State state;
@@ -166,6 +165,18 @@ final class MajorityCalculation {
                         .filter(id -> network.connectedTo(id, voters).size() >= quorum)
                         .anyMatch(id -> isWritable
                                 != (network.connectedTo(id, withSpace).size() >= quorum));
+    }
+
+    /** Returns whether a move of replicas makes the count of the voters inconclusive. */
+    private boolean dependsOnReplicaMove(List<Integer> connected, List<Integer> writable) {
+        // Half of a joint configuration's voters can be a majority of both the old and the new ones.
+        boolean mayBeJoint =
+                claimedLeader != 0 && members.size() > group.nodeIds().size();
+        if (mayBeJoint && writable.size() < quorum && 2 * connected.size() >= members.size()) {
+            return true;
+        }
+        return connected.size() >= quorum
+                && (!canClientsFind(connected) || writable.size() < quorum && mayGainVoterWithSpace(connected));
     }
 
     private boolean mayGainVoterWithSpace(List<Integer> connected) {
