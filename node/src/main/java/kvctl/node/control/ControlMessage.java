@@ -169,7 +169,7 @@ public sealed interface ControlMessage {
         public static final Links UNMEASURED = new Links(false, List.of(), List.of());
     }
 
-    /** How much of a group's data a new replica has received, and how many committed entries it lacks. */
+    /** The progress of a new replica. Its lag is the number of committed entries that it is missing. */
     record LearnerProgress(int groupId, int nodeId, long matchIndex, long snapshotOffset, long lag) {}
 
     /** Measures a link. The reply repeats the sender's round and time. */

@@ -50,7 +50,7 @@ final class MajorityCalculation {
         this.quorum = leader != null && leader.term() == 0 ? 1 : members.size() / 2 + 1;
     }
 
-    /** Finds the leader. One that could not be asked is known from its followers. */
+    /** Finds the leader. A leader that could not be asked is known from its followers. */
     private int findClaimedLeader() {
         Integer asked = Voice.leader(replicas);
         return replicas.values().stream()
@@ -208,7 +208,7 @@ final class MajorityCalculation {
         return id == claimedLeader || leader.followers().isEmpty() || leader.hasRecentReplyFrom(id) && !seeksLeader;
     }
 
-    /** Returns the members that can write together. Those that are connected only through a full one cannot. */
+    /** Returns the members that can write together. A connection through a full member does not count. */
     private List<Integer> findWritable(List<Integer> connected) {
         return findLargestStar(filter(connected, id -> !is(id, NodeCondition.FULL)), FaultEffect.BLOCKS);
     }
@@ -222,7 +222,7 @@ final class MajorityCalculation {
                 .orElse(List.of());
     }
 
-    /** Diagnoses a group that lacks a majority with space. The members that do not respond may have one elsewhere. */
+    /** Diagnoses a group without a majority that has space. The members that do not respond may have one elsewhere. */
     private State diagnoseOutage(List<Integer> connected) {
         List<Integer> possible = filter(
                 members, id -> votes(id) || is(id, NodeCondition.UNKNOWN) || is(id, NodeCondition.NOT_RESPONDING));
@@ -244,7 +244,7 @@ final class MajorityCalculation {
         if (Voice.areAllRolesUnknown(replicas.values())) {
             return Certainty.NO_ROLES;
         }
-        // A member that nobody reaches matters only to a group that lacks a majority without it.
+        // An unreachable member matters only to a group that has no majority without it.
         boolean isAnyUnasked = members.stream()
                 .anyMatch(id -> is(id, NodeCondition.UNKNOWN)
                         || is(id, NodeCondition.NOT_RESPONDING) && candidates.size() < quorum);

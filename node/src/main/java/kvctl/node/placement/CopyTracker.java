@@ -12,7 +12,7 @@ import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Measures the progress of the replicas that are being copied, whoever has asked for them. Progress is a higher
+ * Measures the progress of the replicas that are being copied, for a repair or for a user. Progress is a higher
  * snapshot offset, or a higher match index with a smaller lag, than the copy has had before. A copy that keeps starting
  * over, or that never gains on the leader, therefore makes none.
  */

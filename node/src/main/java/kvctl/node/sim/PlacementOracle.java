@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 record PlacementOracle(SimKvCluster cluster, LastingFaultInjector faults) {
     /**
-     * What a group offers at one moment.
+     * The availability of a group at one moment.
      *
      * @param currentReplicas the number of voters that follow the leader over a working link
      * @param gatewayIds the nodes that can serve the group's keys, because they reach its leader

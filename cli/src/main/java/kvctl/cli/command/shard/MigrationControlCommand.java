@@ -61,7 +61,7 @@ public final class MigrationControlCommand {
                             + " moment. With --at, migrations instead run until they are in that phase, and stay there. A pause at"
                             + " freeze blocks the clients of the frozen shards. 'migrate resume' and 'mend' end a pause with --at.",
             footer = {
-                "  Pause all migrations, which can't be canceled or aborted, only moved back afterwards:",
+                "  Pause all migrations, which cannot be canceled or aborted, only moved back afterwards:",
                 "    kvctl migrate pause",
                 "  Stop each migration just before its shard is frozen:",
                 "    kvctl migrate pause --at catch-up"

@@ -120,7 +120,7 @@ final class ReplTest {
     @Test
     void hintsOmitProgramNameButKeepQuotedValues() throws IOException {
         assertThat(typeLines("get", "put a kvctl get b"))
-                .contains("hint: help get\n", "goes in quotes: put a 'kvctl get b'\n");
+                .contains("To learn more: help get\n", "goes in quotes: put a 'kvctl get b'\n");
     }
 
     @Test

@@ -497,7 +497,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         cluster.steering = new ShardMap.Steering(true, 4 << 20);
         assertThat(kv.run("migrations", "-o", "json")).isZero();
         assertThat(kv.out())
-                .contains("\"bytes_per_s\":null,\"waits_for\":\"moves are paused\"")
+                .contains("\"bytes_per_s\":null,\"waits_for\":null")
                 .endsWith("],\"configuration\":3,\"paused\":true,\"limit_bytes_per_s\":4194304}\n");
         kv.simulateTerminal();
         assertThat(kv.run("migrations")).isZero();
@@ -565,7 +565,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         assertThat(kv.connectAndRun("wait migrated --timeout 200ms")).isEqualTo(10);
         assertThat(kv.err())
                 .contains("Waited 200 ms for 'migrated': 1 move of configuration 3 is not finished.")
-                .contains("hint: kvctl migrations");
+                .contains("hint: kvctl status");
         cluster.steering = new ShardMap.Steering(true, 0);
         assertThat(kv.connectAndRun("wait migrated --timeout 200ms")).isEqualTo(10);
         assertThat(kv.err()).contains("hint: moves are paused; kvctl migrate resume continues them");

@@ -65,14 +65,14 @@ final class BrokenCluster implements AutoCloseable {
     /** The commands that have run, with their output. */
     final StringBuilder transcript = new StringBuilder();
 
-    /** What kvctl predicted right after the last fault, or null if something else has happened since. */
+    /** The prediction right after the last fault, or null if something else has happened since. */
     @Nullable
     String prediction;
 
     private final SplittableRandom random;
     private final List<String> nodes;
 
-    /** The nodes whose disk will stop them. One other node stays, so that there is something to ask. */
+    /** The nodes whose disk will stop them. One other node stays, so that commands can connect. */
     private final Set<String> doomed = new TreeSet<>();
 
     private boolean hasBrokenLinks;
@@ -190,7 +190,7 @@ final class BrokenCluster implements AutoCloseable {
         HiddenNodes way = pickOne(List.of(HiddenNodes.values()));
         List<String> running =
                 pick(nodes.size()).stream().filter(this::isRunning).toList();
-        // If the network has also failed, a node that nobody reaches looks exactly like a dead one.
+        // If the network has also failed, an unreachable node looks exactly like a dead one.
         if (!hasBrokenLinks || way == HiddenNodes.REJECTED_TOKEN) {
             hidden.addAll(running.subList(0, random.nextInt(Math.max(1, running.size()))));
         }

@@ -44,7 +44,7 @@ class DiagnosisTruthTest {
     private static final Pattern REMEDY = Pattern.compile("'" + COMMAND + "([^']+)'(?=[^.]* (restores|lets) the)");
     private static final Pattern UNDO = Pattern.compile("undo: " + COMMAND + "(.+)");
 
-    /** What the seeds of this run have used. */
+    /** The ingredients that the seeds of this run have used. */
     private static final Set<Object> INGREDIENTS = new HashSet<>();
 
     private static int seedCount;

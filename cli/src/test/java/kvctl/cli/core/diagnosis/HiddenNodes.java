@@ -5,7 +5,7 @@ import java.util.Set;
 import kvctl.client.Transport;
 import kvctl.protocol.Frame;
 
-/** A way in which nodes fail for one client, and for nobody else. */
+/** A way in which nodes fail for only one client. */
 enum HiddenNodes {
     REJECTED_TOKEN(Transport.Closed.FORBIDDEN, "does not know this token"),
     /** The client uses a tunnel that does not lead to these nodes. */
