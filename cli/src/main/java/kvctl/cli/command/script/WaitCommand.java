@@ -146,12 +146,11 @@ public final class WaitCommand implements Callable<Integer> {
         }
         try {
             ShardMap map = shell.connection().fetchShardMap();
-            if (map.moves() == 0) {
-                return "kvctl status"; // Only replicas are moving.
+            if (map.steering().needsResume()) {
+                return "moves are paused; kvctl migrate resume continues them";
             }
-            return map.steering().needsResume()
-                    ? "moves are paused; kvctl migrate resume continues them"
-                    : "kvctl migrations";
+            // Only status shows the moves of replicas.
+            return map.moves() == 0 ? "kvctl status" : "kvctl migrations";
         } catch (KvException e) {
             return "kvctl status";
         }

@@ -238,7 +238,10 @@ public final class DoctorCommand implements Callable<Integer> {
             String names =
                     String.join(", ", minor.stream().map(DoctorFinding::check).toList());
             String details = "For details, run '" + shell.settings().commandPrefix() + " doctor -o tsv'.";
-            shown.add(new DoctorFinding(DoctorFinding.Level.OK, "other checks", null, names + ".", details));
+            boolean isPartial = findings.stream()
+                    .anyMatch(each -> each.check().equals("nodes") && each.level() != DoctorFinding.Level.OK);
+            String scope = isPartial ? ", on the nodes that responded." : ".";
+            shown.add(new DoctorFinding(DoctorFinding.Level.OK, "other checks", null, names + scope, details));
         }
         shown.forEach(each -> formatFinding(each).forEach(shell.console()::println));
     }
