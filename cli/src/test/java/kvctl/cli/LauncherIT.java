@@ -77,6 +77,12 @@ final class LauncherIT {
     }
 
     @Test
+    void cdsArchiveIsRecordedFromCommandsThatReachANode() throws Exception {
+        Map<String, String> env = Map.of("KVCTL_JAVA", JAVA, "KVCTL_JAVA_OPTS", "-XX:+PrintSharedArchiveAndExit");
+        assertThat(run(env, COMMAND.toString(), "get", "a").out).contains("kvctl.protocol.ResponseCodec");
+    }
+
+    @Test
     void mismatchedCdsArchiveIsSilentlyIgnored() throws Exception {
         Path jar = Path.of("/").relativize(COMMAND.toAbsolutePath());
         Path archives = Files.createDirectories(home.resolve("kvctl").resolve(jar));

@@ -350,7 +350,7 @@ class ClusterTest {
         await().atMost(Duration.ofSeconds(30))
                 .untilAsserted(() -> assertThat(cluster.dataDirectory(nodeId).resolve("peers"))
                         .content()
-                        .hasLineCount(2));
+                        .containsPattern("(?m)^[1-3] .*\n[1-3] "));
     }
 
     private static void deleteRecursively(Path data) throws IOException {

@@ -198,7 +198,7 @@ public final class CdsArchive {
             sendTrainingRequest(port, "GET /v1/kv/a HTTP/1.0\r\n\r\n");
             sendTrainingRequest(port, "get a\r\nquit\r\n");
             List<Endpoints.Node> nodes = List.of(new Endpoints.Node(1, "n1", Topology.DEFAULT_HOST, port));
-            ClusterDir.of(tempKvctlHome(temp), "setup").write(new Endpoints("", 1, 0, "", "", nodes));
+            trainingCluster(temp).write(new Endpoints("", 1, 0, "", "", nodes));
             String up = "cluster up -f " + file.getFileName() + " --name plan --dry-run";
             recordClassesLoadedByCommand(
                     temp, commandList, "--keep-going", "-e", "put a 1", "-e", "get a", "-e", "status", "-e", up);
@@ -229,7 +229,8 @@ public final class CdsArchive {
         args.addAll(List.of(options));
         args.addAll(List.of(C1_ONLY_FLAG, "-jar", jar.toString(), "node", "run"));
         args.addAll(List.of("--topology", topology.toString(), "--node", name));
-        args.addAll(List.of("--data", temp.resolve(name).resolve("data").toString()));
+        // Commands connect only to nodes whose data is in the directory of their cluster.
+        args.addAll(List.of("--data", trainingCluster(temp).dataDir(name).toString()));
         args.addAll(List.of("--log", temp.resolve(name).resolve("log").toString()));
         ProcessRef self = ProcessRef.self();
         args.addAll(List.of("--launcher", self.pid() + ":" + self.startMs()));
@@ -253,6 +254,10 @@ public final class CdsArchive {
         try (JarFile jarFile = new JarFile(jar.toFile())) {
             return jarFile.getManifest().getMainAttributes().getValue(Attributes.Name.MAIN_CLASS);
         }
+    }
+
+    private static ClusterDir trainingCluster(Path temp) {
+        return ClusterDir.of(tempKvctlHome(temp), "setup");
     }
 
     private static Path tempKvctlHome(Path temp) {
