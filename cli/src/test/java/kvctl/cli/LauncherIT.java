@@ -79,7 +79,7 @@ final class LauncherIT {
     @Test
     void cdsArchiveIsRecordedFromCommandsThatReachANode() throws Exception {
         Map<String, String> env = Map.of("KVCTL_JAVA", JAVA, "KVCTL_JAVA_OPTS", "-XX:+PrintSharedArchiveAndExit");
-        assertThat(run(env, COMMAND.toString(), "get", "a").out).contains("kvctl.protocol.ResponseCodec");
+        assertThat(run(env, COMMAND.toString(), "get", "a").err).contains("kvctl.protocol.ResponseCodec");
     }
 
     @Test
