@@ -48,6 +48,7 @@ final class RaftPictureIT {
     }
 
     @Tag("long")
+    @Tag("alone")
     @Test
     void figure8StopsWithUncommittedMajorityAndShowsBothEndings() throws IOException {
         begin("", "figure-8");
