@@ -233,6 +233,7 @@ public final class LocalNodes implements AutoCloseable {
 
     /** Polls the status of all nodes except the paused ones, which would only delay the result until the timeout. */
     public Survey survey(long timeoutMs) {
+        requireOpen();
         return Survey.of(
                 dir,
                 StoredTopology.toEndpoints(topology, 0).nodes().stream()
