@@ -6,7 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import kvctl.node.health.Network;
+import kvctl.node.health.FaultEffect;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Request;
@@ -19,7 +19,7 @@ import kvctl.text.UserException;
  */
 public final class SlowMotion {
     /** The id of the slow-motion fault. A cluster has at most one such fault. */
-    public static final String ID = Network.SLOW_MOTION_ID;
+    public static final String ID = FaultEffect.SLOW_MOTION_ID;
 
     /** The largest slowdown factor. */
     public static final int FACTOR_MOST = 1000;

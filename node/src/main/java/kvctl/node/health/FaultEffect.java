@@ -13,6 +13,9 @@ public enum FaultEffect {
     /** No message crosses the link. */
     BLOCKS;
 
+    /** The id of the fault that slows down all clocks and links alike, so that it changes no outcome. */
+    public static final String SLOW_MOTION_ID = "slow";
+
     private static final int MAX_HARMLESS_DELAY_MS = 50;
     private static final int MAX_HARMLESS_LOSS = Fault.CERTAIN / 20;
     private static final int MIN_HARMLESS_BYTES_PER_S = 1 << 20;

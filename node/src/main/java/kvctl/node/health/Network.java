@@ -18,8 +18,6 @@ import kvctl.protocol.ShardMap;
  * show that it does not work. Two nodes are connected if messages pass in both directions. Immutable.
  */
 public final class Network {
-    /** The id of the fault that slows down all clocks and links alike, so that it changes no outcome. */
-    public static final String SLOW_MOTION_ID = "slow";
 
     /** The effect of the faults on each direction of a link. A fault inside a node is that of its link to itself. */
     private final Map<List<Integer>, FaultEffect> effects = new HashMap<>();
@@ -56,7 +54,7 @@ public final class Network {
 
     private static List<Fault> rulesOf(Collection<FaultStatus> faults) {
         return faults.stream()
-                .filter(fault -> !fault.id().equals(SLOW_MOTION_ID))
+                .filter(fault -> !fault.id().equals(FaultEffect.SLOW_MOTION_ID))
                 .flatMap(fault -> fault.rules().stream())
                 .map(FaultStatus.Rule::fault)
                 .toList();

@@ -13,7 +13,6 @@ import kvctl.node.health.FaultEffect;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.health.GroupDiagnosis.Certainty;
 import kvctl.node.health.GroupDiagnosis.State;
-import kvctl.node.health.Network;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
@@ -176,7 +175,7 @@ final class AvailabilityText {
     /** Names the faults that change the timing of the groups' members. */
     String describeTimingFaults(List<GroupDiagnosis> groups) {
         List<String> names = diagnosis.faults().stream()
-                .filter(fault -> !fault.id().equals(Network.SLOW_MOTION_ID))
+                .filter(fault -> !fault.id().equals(FaultEffect.SLOW_MOTION_ID))
                 .filter(fault -> fault.rules().stream().anyMatch(rule -> {
                     FaultEffect effect = FaultEffect.of(rule.fault());
                     return (effect == FaultEffect.SLOWS || effect == FaultEffect.DISRUPTS)
