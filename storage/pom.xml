@@ -19,6 +19,11 @@
       <artifactId>raft</artifactId>
     </dependency>
     <dependency>
+      <!-- Storage uses only the package kvctl.platform. -->
+      <groupId>kvctl</groupId>
+      <artifactId>protocol</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.dynatrace.hash4j</groupId>
       <artifactId>hash4j</artifactId>
     </dependency>

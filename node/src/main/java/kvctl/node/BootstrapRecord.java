@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import kvctl.node.topology.InitialLayout;
 import kvctl.node.topology.Topology;
+import kvctl.platform.PlatformFiles;
 import kvctl.text.AtomicFile;
 
 /**
@@ -128,7 +129,7 @@ public final class BootstrapRecord {
         try {
             // Sync all ancestor directories, because any of them may have just been created (HAZARDS D9).
             for (Path ancestor = file.getParent().getParent(); ancestor != null; ancestor = ancestor.getParent()) {
-                AtomicFile.sync(ancestor);
+                PlatformFiles.sync(ancestor);
             }
         } catch (IOException e) {
             // An ancestor that cannot be synced is not writable (another user's directory, or the root on macOS), so

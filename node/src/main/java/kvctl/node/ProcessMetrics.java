@@ -10,6 +10,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import kvctl.node.core.NodeCore;
 import kvctl.node.loop.MonotonicClock;
+import kvctl.platform.ProcFileSystem;
 import kvctl.protocol.BuildInfo;
 
 /**
@@ -20,7 +21,7 @@ import kvctl.protocol.BuildInfo;
 final class ProcessMetrics {
     private static final long REFRESH_INTERVAL_MS = 1000;
     private static final String XODUS_LOG_SUFFIX = ".xd";
-    private static final Path PROC_STATUS = Path.of("/proc/self/status");
+    private static final Path PROC_STATUS = ProcFileSystem.resolve("self/status");
     private static final String VERSION = BuildInfo.CURRENT.versionWithCommit();
 
     private final Path dataDirectory;

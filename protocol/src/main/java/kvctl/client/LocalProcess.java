@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import kvctl.platform.ProcFileSystem;
 
 /** Identifies this process to an operator who looks for the holder of a lock. */
 final class LocalProcess {
@@ -14,7 +15,7 @@ final class LocalProcess {
 
     /** Prefers Linux's file, because the JDK also resolves the name, which can be slow or fail. */
     private static String readHostName() {
-        Path file = Path.of("/proc/sys/kernel/hostname");
+        Path file = ProcFileSystem.resolve("sys/kernel/hostname");
         try {
             return Files.exists(file)
                     ? Files.readString(file).strip()

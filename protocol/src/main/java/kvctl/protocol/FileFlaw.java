@@ -4,11 +4,11 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermission;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import kvctl.platform.PlatformFiles;
 
 /**
  * A permission problem: a file or directory that has the wrong owner or the wrong permissions.
@@ -38,11 +38,7 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
     public static List<FileFlaw> ofSecret(Path secret) {
         try {
             Path real = secret.toRealPath();
-            boolean isOpen = Files.getPosixFilePermissions(real).contains(PosixFilePermission.OTHERS_READ);
-            for (Path ancestor = real.getParent(); isOpen && ancestor != null; ancestor = ancestor.getParent()) {
-                isOpen = Files.getPosixFilePermissions(ancestor).contains(PosixFilePermission.OTHERS_EXECUTE);
-            }
-            return isOpen ? List.of(describePermissionProblem(true, real)) : List.of();
+            return PlatformFiles.isWorldReadable(real) ? List.of(describePermissionProblem(true, real)) : List.of();
         } catch (IOException | UnsupportedOperationException e) {
             return List.of(); // The file does not exist, or the file system has no POSIX permissions.
         }

@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import kvctl.platform.ProcFileSystem;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  * @param inode the inode number of the socket
  */
 public record ListeningSocket(String address, long userId, String inode) {
-    private static final Path TCP4_TABLE = Path.of("/proc/net/tcp");
-    private static final Path TCP6_TABLE = Path.of("/proc/net/tcp6");
+    private static final Path TCP4_TABLE = ProcFileSystem.resolve("net/tcp");
+    private static final Path TCP6_TABLE = ProcFileSystem.resolve("net/tcp6");
     private static final String STATE_LISTEN = "0A";
 
     /**
@@ -148,7 +149,7 @@ public record ListeningSocket(String address, long userId, String inode) {
             if (!address.isLoopbackAddress() || !Files.exists(TCP4_TABLE)) {
                 return true;
             }
-            int currentUserId = (Integer) Files.getAttribute(Path.of("/proc/self"), "unix:uid");
+            int currentUserId = (Integer) Files.getAttribute(ProcFileSystem.resolve("self"), "unix:uid");
             ListeningSocket exact = findExactListener(toKernelHex(address.getAddress()), port);
             return isOwnedByUserOrRoot(
                     currentUserId, exact == null ? findListeners(port) : List.of(exact), address.getAddress());

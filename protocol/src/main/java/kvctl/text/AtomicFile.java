@@ -4,11 +4,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import kvctl.platform.PlatformFiles;
 
 /**
  * Atomically replaces small files that other processes may read at any time. A reader sees either the old or the new
@@ -20,7 +19,7 @@ public final class AtomicFile {
     /** Replaces the file atomically but does not fsync it, so the update may be lost in a power failure. */
     public static void replace(Path file, String text) throws IOException {
         Path tempFile = Files.writeString(tempFileFor(file), text);
-        Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE);
+        PlatformFiles.rename(tempFile, file);
     }
 
     /** Replaces the file atomically and fsyncs it, so the update is durable when this method returns. */
@@ -42,19 +41,8 @@ public final class AtomicFile {
             }
             channel.force(true);
         }
-        Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        sync(file.toAbsolutePath().getParent());
-    }
-
-    /** Fsyncs a file's content or a directory's entries, so that they survive a power failure. */
-    public static void sync(Path path) throws IOException {
-        if (FileSystems.getDefault()
-                .supportedFileAttributeViews()
-                .contains("posix")) { // Skip the fsync on non-POSIX file systems, where directories cannot be opened.
-            try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
-                channel.force(true);
-            }
-        }
+        PlatformFiles.rename(tempFile, file);
+        PlatformFiles.sync(file.toAbsolutePath().getParent());
     }
 
     private static Path tempFileFor(Path file) {

@@ -3,13 +3,12 @@ package kvctl.storage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
-import kvctl.storage.common.Directories;
+import kvctl.platform.PlatformFiles;
 import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageException;
@@ -140,13 +139,8 @@ final class DataDirectory implements AutoCloseable {
         }
         Path absolute = dir.toAbsolutePath();
         Files.createDirectories(absolute.getParent());
-        if (dir.getFileSystem().supportedFileAttributeViews().contains("posix")) {
-            Files.createDirectory(
-                    absolute, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        } else {
-            Files.createDirectory(absolute);
-        }
-        Directories.sync(absolute.getParent());
+        PlatformFiles.createPrivateDirectories(absolute);
+        PlatformFiles.sync(absolute.getParent());
     }
 
     @Override

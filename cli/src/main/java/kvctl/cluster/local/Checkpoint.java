@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import kvctl.node.topology.Topology;
+import kvctl.platform.PlatformFiles;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
@@ -127,7 +128,7 @@ public record Checkpoint(ClusterDir cluster, String name) {
     public void delete() throws IOException {
         Path trash = stagingPath(cluster);
         ClusterDir.deleteTree(trash);
-        Files.move(directory(), trash);
+        PlatformFiles.rename(directory(), trash);
         ClusterDir.deleteTree(trash);
     }
 }

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Optional;
 import kvctl.node.KeyVersionFloor;
 import kvctl.node.topology.Topology;
-import kvctl.text.AtomicFile;
+import kvctl.platform.PlatformFiles;
 
 /**
  * Restores a checkpoint by replacing the cluster's files in a crash-safe way. The new files are first staged and made
@@ -130,7 +130,7 @@ public final class CheckpointRestore implements AutoCloseable {
                 topology.present().stream().map(Topology.Node::name).toList();
         for (String node : nodes) {
             if (Files.exists(cluster.logDir(node)) && Files.notExists(restored.logDir(node))) {
-                Files.move(cluster.logDir(node), restored.logDir(node));
+                PlatformFiles.rename(cluster.logDir(node), restored.logDir(node));
             }
         }
         for (Endpoints.Node node : cluster.endpoints().nodes()) {
@@ -143,17 +143,17 @@ public final class CheckpointRestore implements AutoCloseable {
         if (Files.exists(restored.appliedFile())) {
             Files.copy(restored.appliedFile(), cluster.appliedFile(), StandardCopyOption.REPLACE_EXISTING);
         } else {
-            Files.deleteIfExists(cluster.appliedFile());
+            PlatformFiles.delete(cluster.appliedFile());
         }
         ClusterDir.writeAtomically(cluster.lastRestoreMarkerFile(), name.getBytes(StandardCharsets.UTF_8));
         Path old = restored.root().resolve("old");
         Path nodesDir = cluster.root().resolve("nodes");
         if (Files.exists(nodesDir)) {
             ClusterDir.deleteTree(old);
-            Files.move(nodesDir, old);
+            PlatformFiles.rename(nodesDir, old);
         }
-        Files.move(restored.root().resolve("nodes"), nodesDir);
-        AtomicFile.sync(restored.root());
-        AtomicFile.sync(cluster.root());
+        PlatformFiles.rename(restored.root().resolve("nodes"), nodesDir);
+        PlatformFiles.sync(restored.root());
+        PlatformFiles.sync(cluster.root());
     }
 }

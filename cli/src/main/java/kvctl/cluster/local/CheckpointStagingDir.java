@@ -18,8 +18,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.topology.Topology;
+import kvctl.platform.PlatformFiles;
 import kvctl.protocol.ByteSizeFormat;
-import kvctl.text.AtomicFile;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
@@ -109,15 +109,15 @@ public final class CheckpointStagingDir implements AutoCloseable {
      * durable with {@link #sync}.
      */
     void moveTo(Path target) throws IOException {
-        Files.move(staging.root(), target, StandardCopyOption.ATOMIC_MOVE);
-        AtomicFile.sync(staging.root().getParent());
-        AtomicFile.sync(target.getParent());
+        PlatformFiles.rename(staging.root(), target);
+        PlatformFiles.sync(staging.root().getParent());
+        PlatformFiles.sync(target.getParent());
     }
 
     void sync() throws IOException {
         try (Stream<Path> paths = Files.walk(staging.root())) {
             for (Path path : (Iterable<Path>) paths::iterator) {
-                AtomicFile.sync(path);
+                PlatformFiles.sync(path);
             }
         }
     }

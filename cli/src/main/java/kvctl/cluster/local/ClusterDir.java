@@ -5,13 +5,10 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
-import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -22,6 +19,7 @@ import java.util.Properties;
 import java.util.stream.Stream;
 import kvctl.client.Credentials;
 import kvctl.node.auth.AccessPolicy;
+import kvctl.platform.PlatformFiles;
 import kvctl.text.AccessTokenParser;
 import kvctl.text.AtomicFile;
 import kvctl.text.ExitCode;
@@ -136,7 +134,7 @@ public record ClusterDir(Path root) {
      * Clears the selection made by {@link #choose}, so that the most recently started cluster is the current one again.
      */
     public static void chooseNone(Path home) throws IOException {
-        Files.deleteIfExists(home.resolve(CURRENT_CLUSTER_FILE));
+        PlatformFiles.delete(home.resolve(CURRENT_CLUSTER_FILE));
     }
 
     /**
@@ -264,7 +262,7 @@ public record ClusterDir(Path root) {
     /** Deletes a node's run file, so that the node appears never to have been started. */
     public void forgetRun(String node) throws IOException {
         MirroredFile.delete(runFile(node));
-        Files.deleteIfExists(runningTopologyFile(node));
+        PlatformFiles.delete(runningTopologyFile(node));
     }
 
     /**
@@ -298,7 +296,7 @@ public record ClusterDir(Path root) {
         }
         try (Stream<Path> paths = Files.walk(top)) {
             for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
-                Files.deleteIfExists(path);
+                PlatformFiles.delete(path);
             }
         }
     }
@@ -412,7 +410,7 @@ public record ClusterDir(Path root) {
                     && !(exists() && running())
                     && ForeignLaunch.find(this).isEmpty()) {
                 // The user deleted the token to get a new one, and no running node uses the old one.
-                Files.deleteIfExists(MirroredFile.backupPath(file));
+                PlatformFiles.delete(MirroredFile.backupPath(file));
                 return;
             }
             MirroredFile.repairUsingChecksum(file);
@@ -595,33 +593,20 @@ public record ClusterDir(Path root) {
 
     /** Creates a directory and any missing parents, accessible only to the current user. */
     public static void createDirectories(Path dir) throws IOException {
-        Files.createDirectories(dir, permissionAttributes("rwx------"));
+        PlatformFiles.createPrivateDirectories(dir);
     }
 
     /** Replaces a file atomically and durably: after a crash, the file has either the old or the new content. */
     public static void writeAtomically(Path file, byte[] content) throws IOException {
         createDirectories(file.getParent());
-        Path temp = Files.createTempFile(
-                file.getParent(), "." + file.getFileName(), ".tmp", permissionAttributes("rw-------"));
+        Path temp = PlatformFiles.createPrivateTempFile(file.getParent(), "." + file.getFileName(), ".tmp");
         try {
             AtomicFile.replaceDurably(file, content, temp);
         } catch (IOException e) {
             throw KvctlHome.withFile(e, file);
         } finally {
-            Files.deleteIfExists(temp);
+            PlatformFiles.delete(temp);
         }
-    }
-
-    private static FileAttribute<?>[] permissionAttributes(String permissions) {
-        return supportsPosixPermissions()
-                ? new FileAttribute<?>[] {
-                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions))
-                }
-                : new FileAttribute<?>[0];
-    }
-
-    private static boolean supportsPosixPermissions() {
-        return FileSystems.getDefault().supportedFileAttributeViews().contains("posix");
     }
 
     private static UncheckedIOException corruptFileError(Path file, RuntimeException cause) {

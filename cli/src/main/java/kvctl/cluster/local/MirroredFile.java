@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.zip.CRC32C;
+import kvctl.platform.PlatformFiles;
 
 /**
  * Stores a small file together with a backup copy in the same directory, so that the content survives if one of the two
@@ -38,8 +39,8 @@ final class MirroredFile {
     }
 
     static void delete(Path file) throws IOException {
-        Files.deleteIfExists(backupPath(file));
-        Files.deleteIfExists(file);
+        PlatformFiles.delete(backupPath(file));
+        PlatformFiles.delete(file);
     }
 
     static boolean exists(Path file) {

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
+import kvctl.platform.PlatformFiles;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,7 +55,7 @@ public final class StoredTopology {
                 ClusterDir.writeAtomically(dir.basePortRecord(), text.getBytes(StandardCharsets.US_ASCII));
             }
         } catch (TopologyException e) {
-            Files.deleteIfExists(dir.basePortRecord()); // The file has been edited and is invalid now.
+            PlatformFiles.delete(dir.basePortRecord()); // The file has been edited and is invalid now.
         }
     }
 
@@ -82,7 +83,7 @@ public final class StoredTopology {
             String[] lines = Files.readString(dir.sourceFileRecord()).split("\n", 2);
             // A path such as /dev/stdin means something else in each process.
             boolean exists = lines.length == 2
-                    && !lines[1].matches("/dev/(stdin|fd/.*)|/proc/.*")
+                    && !PlatformFiles.isDescriptorPath(lines[1])
                     && Files.isRegularFile(Path.of(lines[1]));
             return exists ? new Source(Path.of(lines[1]), lines[0]) : null;
         } catch (IOException | InvalidPathException e) {
@@ -107,7 +108,7 @@ public final class StoredTopology {
 
     /** Records that a node starts with the stored topology. */
     public static void forgetRunning(ClusterDir dir, String node) throws IOException {
-        Files.deleteIfExists(dir.runningTopologyFile(node));
+        PlatformFiles.delete(dir.runningTopologyFile(node));
     }
 
     /**

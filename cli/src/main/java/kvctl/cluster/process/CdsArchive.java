@@ -7,7 +7,6 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashSet;
@@ -29,6 +28,7 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.StatusProbe;
 import kvctl.node.topology.Topology;
+import kvctl.platform.PlatformFiles;
 import kvctl.protocol.Hello;
 import kvctl.protocol.NodeStatus;
 
@@ -146,7 +146,7 @@ public final class CdsArchive {
         }
         try {
             ClusterDir.createDirectories(dir);
-            Files.deleteIfExists(attemptMarker);
+            PlatformFiles.delete(attemptMarker);
             Files.createFile(attemptMarker); // If several commands race to create the marker file, only one succeeds.
             List<String> args = new ArrayList<>(List.of("/bin/sh", "-c", BACKGROUND_SCRIPT, "sh"));
             args.addAll(List.of(javaExecutable(), "-jar", jar.toString(), "setup"));
@@ -319,9 +319,9 @@ public final class CdsArchive {
         args.addAll(List.of("-XX:SharedArchiveFile=" + tempArchive, "-jar", jar.toString()));
         try {
             runJvm(temp, args.toArray(String[]::new));
-            Files.move(tempArchive, archive, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+            PlatformFiles.rename(tempArchive, archive);
         } finally {
-            Files.deleteIfExists(tempArchive);
+            PlatformFiles.delete(tempArchive);
         }
     }
 

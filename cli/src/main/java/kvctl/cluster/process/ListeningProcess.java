@@ -3,12 +3,10 @@ package kvctl.cluster.process;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import kvctl.platform.ProcFileSystem;
 import kvctl.protocol.ListeningSocket;
 
 /**
@@ -48,45 +46,10 @@ public record ListeningProcess(long pid, String command) {
         if (sockets.isEmpty()) {
             return Optional.empty();
         }
-        try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
-            for (Path process : processes) {
-                if (hasOpenSocket(process, sockets)) {
-                    long pid = Long.parseLong(process.getFileName().toString());
-                    return Optional.of(new ListeningProcess(pid, readCommandName(process)));
-                }
-            }
-        } catch (IOException e) {
-            return Optional.empty();
-        }
-        return Optional.empty();
-    }
-
-    private static boolean hasOpenSocket(Path process, Set<String> sockets) {
-        try (DirectoryStream<Path> files = Files.newDirectoryStream(process.resolve("fd"))) {
-            for (Path file : files) {
-                if (sockets.contains(readLinkTarget(file))) {
-                    return true;
-                }
-            }
-        } catch (IOException | java.nio.file.DirectoryIteratorException e) {
-            return false;
-        }
-        return false;
-    }
-
-    private static String readLinkTarget(Path link) {
-        try {
-            return Files.readSymbolicLink(link).toString();
-        } catch (IOException e) {
-            return "";
-        }
-    }
-
-    private static String readCommandName(Path process) {
-        try {
-            return Files.readString(process.resolve("comm")).strip();
-        } catch (IOException e) {
-            return "?";
-        }
+        return ProcFileSystem.listPids().stream()
+                .filter(pid -> ProcFileSystem.listOpenFiles(pid).stream().anyMatch(sockets::contains))
+                .findFirst()
+                .map(pid -> new ListeningProcess(
+                        pid, ProcFileSystem.read(pid + "/comm").strip()));
     }
 }

@@ -11,6 +11,7 @@ import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.Poll;
+import kvctl.platform.PlatformFiles;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
@@ -49,7 +50,7 @@ final class ProgramHostLauncher {
                 START_TIMEOUT_MS,
                 POLL_INTERVAL_MS,
                 () -> Files.notExists(startRequest) || process.life() == ProcessRef.Life.GONE);
-        if (Files.deleteIfExists(startRequest)) {
+        if (PlatformFiles.delete(startRequest)) {
             List<String> lastLines = new LogTail(hostDir.jvmOutputFile()).readLastLines(1);
             String reason =
                     lastLines.isEmpty() ? "the process that runs the programs does not respond." : lastLines.get(0);
@@ -74,7 +75,7 @@ final class ProgramHostLauncher {
         Files.write(hostDir.jvmOutputFile(), new byte[0]);
         for (var node : dir.endpoints().nodes()) {
             // Delete start requests left by an interrupted command.
-            Files.deleteIfExists(hostDir.startRequestFile(node.name()));
+            PlatformFiles.delete(hostDir.startRequestFile(node.name()));
         }
         List<String> main = List.of("-cp", NodeJar.current().toString(), MAIN_CLASS);
         ProcessBuilder builder = new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh");

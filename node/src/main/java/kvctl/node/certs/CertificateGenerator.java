@@ -8,10 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.PrivateKey;
@@ -31,6 +28,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import javax.security.auth.x500.X500Principal;
+import kvctl.platform.PlatformFiles;
 import kvctl.protocol.CertificateChains;
 import kvctl.protocol.PemFile;
 import kvctl.protocol.PrivateKeyParser;
@@ -355,8 +353,8 @@ public final class CertificateGenerator {
         } catch (GeneralSecurityException e) {
             throw new IOException("can't create certificates: " + e.getMessage(), e);
         } finally {
-            Files.deleteIfExists(store);
-            Files.delete(temp);
+            PlatformFiles.delete(store);
+            PlatformFiles.delete(temp);
         }
     }
 
@@ -448,10 +446,14 @@ public final class CertificateGenerator {
     private void replaceAtomically(Path path, String text, boolean isSecret) throws IOException {
         Path file = SymbolicLinks.resolve(path);
         Path tempFile = file.resolveSibling("." + file.getFileName() + ".new");
-        Files.deleteIfExists(tempFile);
-        Files.createFile(tempFile, isSecret ? ownerOnlyFilePermissions() : new FileAttribute<?>[0]);
+        PlatformFiles.delete(tempFile);
+        if (isSecret) {
+            PlatformFiles.createPrivateFile(tempFile);
+        } else {
+            Files.createFile(tempFile);
+        }
         Files.writeString(tempFile, text, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
-        Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE);
+        PlatformFiles.rename(tempFile, file);
     }
 
     private static String toPem(Collection<X509Certificate> certificates) throws IOException {
@@ -469,13 +471,5 @@ public final class CertificateGenerator {
     private static String encodePem(String label, byte[] der) {
         String lines = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der);
         return "-----BEGIN " + label + "-----\n" + lines + "\n-----END " + label + "-----\n";
-    }
-
-    private FileAttribute<?>[] ownerOnlyFilePermissions() {
-        return directory.getFileSystem().supportedFileAttributeViews().contains("posix")
-                ? new FileAttribute<?>[] {
-                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"))
-                }
-                : new FileAttribute<?>[0];
     }
 }

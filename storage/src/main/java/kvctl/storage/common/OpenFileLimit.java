@@ -4,7 +4,7 @@ import com.sun.management.UnixOperatingSystemMXBean;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
-import java.nio.file.Path;
+import kvctl.platform.ProcFileSystem;
 
 /** The process's limit on open files, and the part of it that table files may use (HAZARDS D23). */
 public final class OpenFileLimit {
@@ -35,7 +35,7 @@ public final class OpenFileLimit {
     /** Prefers Linux's file to JMX, whose classes would slow down the start of a node and enlarge an idle one. */
     private static long readLimit() {
         try {
-            for (String line : Files.readAllLines(Path.of("/proc/self/limits"))) {
+            for (String line : Files.readAllLines(ProcFileSystem.resolve("self/limits"))) {
                 if (line.startsWith(PROC_LIMITS_LABEL)) {
                     return Long.parseLong(
                             line.substring(PROC_LIMITS_LABEL.length()).strip().split(" ", 2)[0]);

@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import kvctl.platform.PlatformFiles;
 import kvctl.storage.xodus.ChecksumTrailer;
 import kvctl.storage.xodus.XodusLogFiles;
 
@@ -86,7 +87,7 @@ public final class FromFormat2Upgrader {
             trailer.writeNextVersion(file, length, tailCrc);
             file.getFD().sync();
         }
-        Files.deleteIfExists(checksumPath);
+        PlatformFiles.delete(checksumPath);
     }
 
     /**

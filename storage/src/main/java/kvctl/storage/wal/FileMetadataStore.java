@@ -8,9 +8,8 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.zip.CRC32C;
-import kvctl.storage.common.Directories;
+import kvctl.platform.PlatformFiles;
 import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.common.StorageException;
 import org.jspecify.annotations.Nullable;
@@ -43,7 +42,7 @@ public final class FileMetadataStore implements MetadataStore {
         file = new RandomAccessFile(hardStatePath.toFile(), "rw");
         if (file.length() < 2L * SLOT_BYTES) {
             file.setLength(2L * SLOT_BYTES);
-            Directories.sync(dir);
+            PlatformFiles.sync(dir);
         }
         // A killed process may have left unsynced data, which must be durable before the node acts on it.
         file.getFD().sync();
@@ -105,9 +104,8 @@ public final class FileMetadataStore implements MetadataStore {
                 faults.beforeIo("syncPromises");
                 tempFile.getFD().sync();
             }
-            Files.move(
-                    tempPath, dir.resolve(name), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-            Directories.sync(dir);
+            PlatformFiles.rename(tempPath, dir.resolve(name));
+            PlatformFiles.sync(dir);
         } catch (IOException e) {
             throw new StorageException("can't write " + tempPath + ": " + e.getMessage(), e);
         }

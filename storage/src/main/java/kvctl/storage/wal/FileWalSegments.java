@@ -4,11 +4,10 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
-import kvctl.storage.common.Directories;
+import kvctl.platform.PlatformFiles;
 import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.common.StorageException;
 
@@ -73,11 +72,11 @@ public final class FileWalSegments implements WalSegments {
             }
             faults.interceptIo("allocateJournal", () -> file.getFD().sync());
         } catch (IOException e) {
-            Files.deleteIfExists(tempPath); // The disk may be almost full, so do not leave a partial file behind.
+            PlatformFiles.delete(tempPath); // The disk may be almost full, so do not leave a partial file behind.
             throw e;
         }
-        Files.move(tempPath, path, StandardCopyOption.ATOMIC_MOVE);
-        Directories.sync(dir);
+        PlatformFiles.rename(tempPath, path);
+        PlatformFiles.sync(dir);
     }
 
     @Override
@@ -138,7 +137,7 @@ public final class FileWalSegments implements WalSegments {
     public void deleteLastFile() {
         try {
             files.remove(files.size() - 1).close();
-            Files.delete(segmentFilePath(files.size()));
+            PlatformFiles.delete(segmentFilePath(files.size()));
         } catch (IOException e) {
             throw new StorageException("can't delete " + segmentFilePath(files.size()) + ": " + e.getMessage(), e);
         }
@@ -150,10 +149,10 @@ public final class FileWalSegments implements WalSegments {
         try {
             for (int number = files.size() - 1; number >= 0; number--) {
                 // Delete in reverse order, so that a crash leaves no gap in the segment file numbers.
-                Files.delete(segmentFilePath(number));
+                PlatformFiles.delete(segmentFilePath(number));
             }
             files.clear();
-            Directories.sync(dir);
+            PlatformFiles.sync(dir);
         } catch (IOException e) {
             throw new StorageException("can't empty " + dir + ": " + e.getMessage(), e);
         }

@@ -2,9 +2,8 @@ package kvctl.storage.xodus;
 
 import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import kvctl.storage.common.Directories;
+import kvctl.platform.PlatformFiles;
 
 /**
  * The file system operations with which {@link XodusLogFiles} changes the log. The crash simulation overrides them to
@@ -21,10 +20,10 @@ class LogFileSystem {
     }
 
     void syncDirectory(Path dir) throws IOException {
-        Directories.sync(dir);
+        PlatformFiles.sync(dir);
     }
 
     void deleteIfExists(Path file) throws IOException {
-        Files.deleteIfExists(file);
+        PlatformFiles.delete(file);
     }
 }

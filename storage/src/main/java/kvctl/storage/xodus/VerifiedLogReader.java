@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import kvctl.platform.PlatformFiles;
 import kvctl.storage.common.StorageException;
 
 /**
@@ -175,6 +176,6 @@ final class VerifiedLogReader {
                 throw failOnCorruptPage(address, position);
             }
         }
-        Files.delete(marker);
+        PlatformFiles.delete(marker);
     }
 }

@@ -29,6 +29,7 @@ import kvctl.node.auth.AccessPolicy;
 import kvctl.node.certs.CertificateGenerator;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
+import kvctl.platform.PlatformFiles;
 import kvctl.protocol.SymbolicLinks;
 import kvctl.protocol.Tls;
 import kvctl.text.AccessTokenParser;
@@ -351,7 +352,7 @@ final class CertsCommand implements Callable<Integer> {
         }
         writeLines(tokens, lines);
         if (step == RotationStep.DROP) {
-            Files.delete(markerFile);
+            PlatformFiles.delete(markerFile);
         }
         return true;
     }

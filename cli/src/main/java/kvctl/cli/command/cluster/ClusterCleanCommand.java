@@ -27,6 +27,7 @@ import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.cluster.process.NodeProcessManager;
+import kvctl.platform.PlatformFiles;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -201,7 +202,7 @@ final class ClusterCleanCommand implements Callable<Integer> {
             if (Files.isDirectory(directory)) {
                 try (DirectoryStream<Path> temps = Files.newDirectoryStream(directory, ".*.tmp")) {
                     temps.forEach(temp -> leftovers.add(new LeftoverResource(
-                            "half-written file", temp.toString(), () -> Files.deleteIfExists(temp), false)));
+                            "half-written file", temp.toString(), () -> PlatformFiles.delete(temp), false)));
                 }
             }
         }

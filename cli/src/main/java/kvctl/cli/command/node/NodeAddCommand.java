@@ -3,7 +3,6 @@ package kvctl.cli.command.node;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -26,6 +25,7 @@ import kvctl.cluster.process.NodeProcessManager;
 import kvctl.node.topology.FailureDomains;
 import kvctl.node.topology.NameConflicts;
 import kvctl.node.topology.Topology;
+import kvctl.platform.PlatformFiles;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
@@ -194,7 +194,7 @@ public final class NodeAddCommand implements Callable<Integer> {
             }
         }
         for (Path file : createdFiles.values().stream().flatMap(List::stream).toList()) {
-            Files.deleteIfExists(file);
+            PlatformFiles.delete(file);
         }
         shell.errorReporter().setMayHaveTakenEffect(hadTakenEffect || !remaining.isEmpty());
         if (addedNodes.isEmpty()) {

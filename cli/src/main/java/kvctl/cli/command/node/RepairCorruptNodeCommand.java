@@ -14,6 +14,7 @@ import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.node.topology.Topology;
+import kvctl.platform.PlatformFiles;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -74,7 +75,8 @@ final class RepairCorruptNodeCommand implements Callable<Integer> {
         Path quarantineDir = nextQuarantineDir(data);
         ClusterLock.withLock(shell, dir, () -> {
             try (RollingRestart restart = new RollingRestart(new LocalNodeStarter(shell, dir, topology))) {
-                restart.restartForRepair(node, () -> Files.move(data, quarantineDir), Durations.parseMs(wait));
+                restart.restartForRepair(
+                        node, () -> PlatformFiles.rename(data, quarantineDir), Durations.parseMs(wait));
             }
             return null;
         });

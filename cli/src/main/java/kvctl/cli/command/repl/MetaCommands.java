@@ -21,6 +21,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.program.process.CallerEnvironment;
+import kvctl.platform.PlatformFiles;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -319,7 +320,7 @@ public final class MetaCommands {
                     repl.runInput(edited);
                 }
             } finally {
-                Files.deleteIfExists(file);
+                PlatformFiles.delete(file);
             }
         } catch (IOException e) {
             throw UserException.usage("Cannot edit: " + e.getMessage() + ".", null);

@@ -1,11 +1,8 @@
 package kvctl.cli.command.repl;
 
 import java.io.IOException;
-import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,6 +25,7 @@ import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.Result;
 import kvctl.cluster.local.KvctlHome;
+import kvctl.platform.PlatformFiles;
 import kvctl.protocol.BuildInfo;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
@@ -213,15 +211,8 @@ public final class Repl {
         Path home = KvctlHome.locate(shell.console().env());
         Path file = home.resolve("history");
         try {
-            KvctlHome.createPrivateDirectory(home);
-            if (file.getFileSystem().supportedFileAttributeViews().contains("posix")) {
-                var ownerOnly = PosixFilePermissions.fromString("rw-------");
-                try {
-                    Files.createFile(file, PosixFilePermissions.asFileAttribute(ownerOnly));
-                } catch (FileAlreadyExistsException e) {
-                    Files.setPosixFilePermissions(file, ownerOnly);
-                }
-            }
+            PlatformFiles.createPrivateDirectories(home);
+            PlatformFiles.createPrivateFile(file);
             return file;
         } catch (FileSystemException e) {
             shell.printInfo("the history is not saved: " + e.getFile() + ": " + FileErrorMessages.reason(e));

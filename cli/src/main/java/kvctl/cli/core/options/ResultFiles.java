@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.platform.PlatformFiles;
 import kvctl.protocol.SymbolicLinks;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
@@ -38,7 +39,7 @@ public final class ResultFiles {
             Files.newByteChannel(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)
                     .close();
             if (!existed) {
-                Files.delete(SymbolicLinks.resolve(file));
+                PlatformFiles.delete(SymbolicLinks.resolve(file));
             }
         } catch (IOException e) {
             Path directory = file.toAbsolutePath().getParent();

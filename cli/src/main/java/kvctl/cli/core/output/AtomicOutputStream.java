@@ -6,8 +6,8 @@ import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import kvctl.platform.PlatformFiles;
 import kvctl.protocol.SymbolicLinks;
 import org.jspecify.annotations.Nullable;
 
@@ -39,7 +39,7 @@ public final class AtomicOutputStream extends OutputStream {
         }
         Path file = SymbolicLinks.resolve(path);
         Path directory = file.toAbsolutePath().getParent();
-        Path tempFile = Files.createTempFile(directory, file.getFileName() + ".", ".part");
+        Path tempFile = PlatformFiles.createPrivateTempFile(directory, file.getFileName() + ".", ".part");
         TemporaryFiles.register(tempFile);
         FileChannel channel = FileChannel.open(tempFile, StandardOpenOption.WRITE);
         return new AtomicOutputStream(Channels.newOutputStream(channel), file, tempFile, channel);
@@ -50,9 +50,7 @@ public final class AtomicOutputStream extends OutputStream {
      * to a regular file if the shell redirected it to one.
      */
     public static boolean isWrittenInPlace(Path path) {
-        return Files.exists(path)
-                && (!Files.isRegularFile(path)
-                        || path.toString().matches("/dev/std(out|err)|/(dev|proc/[^/]+)/fd/[0-9]+"));
+        return Files.exists(path) && (!Files.isRegularFile(path) || PlatformFiles.isDescriptorPath(path.toString()));
     }
 
     @Override
@@ -75,7 +73,7 @@ public final class AtomicOutputStream extends OutputStream {
         flush();
         if (channel != null) {
             channel.force(true);
-            Files.move(tempFile, file, StandardCopyOption.REPLACE_EXISTING, StandardCopyOption.ATOMIC_MOVE);
+            PlatformFiles.rename(tempFile, file);
         }
     }
 

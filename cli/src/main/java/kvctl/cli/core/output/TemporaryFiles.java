@@ -1,10 +1,10 @@
 package kvctl.cli.core.output;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import kvctl.platform.PlatformFiles;
 
 /** The temporary files to delete if a signal ends the process before their command does so. Thread-safe. */
 public final class TemporaryFiles {
@@ -17,7 +17,7 @@ public final class TemporaryFiles {
     }
 
     public static void delete(Path file) throws IOException {
-        Files.deleteIfExists(file);
+        PlatformFiles.delete(file);
         FILES.remove(file);
     }
 

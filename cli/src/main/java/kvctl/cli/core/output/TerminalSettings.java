@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import kvctl.platform.PlatformFiles;
 import org.jline.terminal.Size;
 import org.jline.terminal.Terminal;
 import org.jline.terminal.TerminalBuilder;
@@ -60,7 +61,7 @@ public final class TerminalSettings implements AutoCloseable {
                         return true;
                     }
                 } finally {
-                    Files.delete(file);
+                    PlatformFiles.delete(file);
                 }
             } catch (IOException e) {
                 // JLine's native library cannot be loaded from this directory, so try the next one.

@@ -17,6 +17,8 @@ import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.syntax.ShellHints;
 import kvctl.client.KvException;
 import kvctl.cluster.local.KvctlHome;
+import kvctl.platform.OperatingSystem;
+import kvctl.platform.PlatformFiles;
 import kvctl.protocol.BuildInfo;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
@@ -273,12 +275,12 @@ public final class ErrorReporter {
         String hint = shell.settings().isDebug() ? null : "run it again with --debug to see the stack trace";
         try {
             Path dir = KvctlHome.locate(shell.console().env()).resolve("reports");
-            KvctlHome.createPrivateDirectory(dir);
+            PlatformFiles.createPrivateDirectories(dir);
             Path file = Files.createTempFile(dir, "kvctl-", ".txt");
             Files.writeString(
                     file,
                     "kvctl " + BuildInfo.CURRENT.versionWithCommit() + " on Java " + System.getProperty("java.version")
-                            + ", " + System.getProperty("os.name") + "\n" + Instant.now() + "\n\n"
+                            + ", " + OperatingSystem.NAME + "\n" + Instant.now() + "\n\n"
                             + formatStackTrace(error));
             return new UserException(
                     ExitCode.INTERNAL, "Internal error: " + summary + ". Report: " + file, hint, error);

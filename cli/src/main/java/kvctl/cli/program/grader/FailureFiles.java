@@ -15,6 +15,7 @@ import kvctl.cli.core.monitor.MessageFormatter;
 import kvctl.cli.core.monitor.MessageLogReader;
 import kvctl.cli.program.grader.ScenarioExecution.Step;
 import kvctl.cli.program.process.EmbeddedProgramCluster;
+import kvctl.platform.PlatformFiles;
 import kvctl.text.TimeOfDay;
 
 /** Saves the evidence of a failed scenario. */
@@ -40,7 +41,7 @@ final class FailureFiles {
         // An earlier failure of the search may have had more nodes.
         try (DirectoryStream<Path> oldLogs = Files.newDirectoryStream(directory, "n[0-9].log")) {
             for (Path log : oldLogs) {
-                Files.delete(log);
+                PlatformFiles.delete(log);
             }
         }
         for (String node : cluster.nodes()) {

@@ -12,6 +12,7 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
+import kvctl.platform.PlatformFiles;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -86,7 +87,7 @@ public final class MaelstromMessageLog {
         previous.close();
         List<Path> files = listFiles(directory);
         for (Path file : files.subList(0, Math.max(0, files.size() - 1))) {
-            Files.delete(file);
+            PlatformFiles.delete(file);
         }
         Path file = directory.resolve("messages-" + currentBlock + ".tsv");
         out = new BufferedWriter(new OutputStreamWriter(Files.newOutputStream(file), StandardCharsets.UTF_8), 1 << 16);

@@ -1,11 +1,11 @@
 package kvctl.cli.program.host;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
+import kvctl.platform.PlatformFiles;
 import kvctl.text.AtomicFile;
 
 /** Writes the diagnostics file that {@link ExternalProgramDiagnostic#readAll} reads. Confined to the program host's thread. */
@@ -23,7 +23,7 @@ final class ProgramDiagnosticLog {
 
     ProgramDiagnosticLog(Path directory) throws IOException {
         file = directory.resolve(ExternalProgramDiagnostic.FILE_NAME);
-        Files.deleteIfExists(file);
+        PlatformFiles.delete(file);
     }
 
     /**

@@ -8,7 +8,6 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +22,7 @@ import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.cluster.process.LogTail;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.node.topology.Topology;
+import kvctl.platform.PlatformFiles;
 import kvctl.text.TimeOfDay;
 
 /**
@@ -234,7 +234,7 @@ final class ExternalProgramSupervisor {
         try (InputStream in = logStream) {
             try {
                 while (appendOutputUntilLogFull(file, in)) {
-                    Files.move(file, file.resolveSibling("node.1.log"), StandardCopyOption.REPLACE_EXISTING);
+                    PlatformFiles.rename(file, file.resolveSibling("node.1.log"));
                 }
             } catch (IOException e) {
                 in.transferTo(OutputStream.nullOutputStream());

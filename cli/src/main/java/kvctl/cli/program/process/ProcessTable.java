@@ -1,10 +1,5 @@
 package kvctl.cli.program.process;
 
-import java.io.File;
-import java.io.FileInputStream;
-import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -15,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import kvctl.platform.ProcFileSystem;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,7 +18,6 @@ import org.jspecify.annotations.Nullable;
  * times per second, so a listing that closely follows another one reads the files of new processes only. Thread-safe.
  */
 public final class ProcessTable {
-    static final boolean IS_AVAILABLE = new File("/proc/self/stat").exists();
 
     /** The longest interval between two listings in which a pid is assumed not to be freed and used again. */
     private static final long MAX_CACHE_AGE_NS = TimeUnit.SECONDS.toNanos(2);
@@ -56,7 +51,7 @@ public final class ProcessTable {
      * variable has the given value, so a descendant is found even if its parent has exited.
      */
     public void addDescendants(Set<ProcessHandle> members, String value) {
-        if (IS_AVAILABLE) {
+        if (ProcFileSystem.IS_AVAILABLE) {
             addDescendants(members, value, list(), entry -> false);
         } else {
             members.addAll(members.stream().flatMap(ProcessHandle::descendants).toList());
@@ -92,18 +87,14 @@ public final class ProcessTable {
         cache = new HashMap<>();
         lastListingNs = System.nanoTime();
         List<Entry> entries = new ArrayList<>();
-        String[] names = new File("/proc").list();
-        for (String name : names == null ? new String[0] : names) {
-            if (Character.isDigit(name.charAt(0))) {
-                long pid = Long.parseLong(name);
-                Entry entry = previous.containsKey(pid) ? previous.get(pid) : read(pid);
-                if (entry != null) {
-                    entries.add(entry);
-                }
-                // The environment is briefly unreadable during an exec.
-                if (entry != null && (entry.variable() != null || entry.parentPid() <= KERNEL_THREAD_PARENT_PID)) {
-                    cache.put(pid, entry);
-                }
+        for (long pid : ProcFileSystem.listPids()) {
+            Entry entry = previous.containsKey(pid) ? previous.get(pid) : read(pid);
+            if (entry != null) {
+                entries.add(entry);
+            }
+            // The environment is briefly unreadable during an exec.
+            if (entry != null && (entry.variable() != null || entry.parentPid() <= KERNEL_THREAD_PARENT_PID)) {
+                cache.put(pid, entry);
             }
         }
         return entries;
@@ -112,26 +103,17 @@ public final class ProcessTable {
     /** Reads a process's files without the cache, and returns null if the process does not exist. */
     @Nullable
     Entry read(long pid) {
-        String stat = readFile(pid, "stat");
+        String stat = ProcFileSystem.read(pid + "/stat");
         // The fields are counted from the end of the command name, which may contain spaces.
         String[] fields = stat.substring(stat.lastIndexOf(')') + 1).split(" ", 6);
         if (fields.length < 6) {
             return null;
         }
-        String environment = readFile(pid, "environ");
+        String environment = ProcFileSystem.read(pid + "/environ");
         String variable = Arrays.stream(environment.split("\0", -1))
                 .filter(entry -> entry.startsWith(variablePrefix))
                 .findFirst()
                 .orElse(environment.isEmpty() ? null : "");
         return new Entry(pid, Long.parseLong(fields[2]), Long.parseLong(fields[4]), variable);
-    }
-
-    /** Returns the content of a process's file, or an empty string if the process is gone or is another user's. */
-    private static String readFile(long pid, String name) {
-        try (InputStream in = new FileInputStream("/proc/" + pid + "/" + name)) {
-            return new String(in.readNBytes(Integer.MAX_VALUE), StandardCharsets.ISO_8859_1);
-        } catch (IOException e) {
-            return "";
-        }
     }
 }

@@ -1,7 +1,6 @@
 package kvctl.cli.program.process;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -22,6 +21,7 @@ import kvctl.cluster.view.Time;
 import kvctl.node.NodeMain;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.topology.Topology;
+import kvctl.platform.PlatformFiles;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,7 +84,7 @@ public final class ProgramHostMain {
                 runs.put(
                         node.name(),
                         ExternalProgramSupervisor.start(dir, topology, node, hostValues, host, /* hasRunFile= */ true));
-                Files.deleteIfExists(startRequest);
+                PlatformFiles.delete(startRequest);
             }
         }
         return ++pollCount % POLLS_PER_EXIT_CHECK == 0 && !shouldKeepRunning();

@@ -13,6 +13,7 @@ import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.cluster.view.Poll;
+import kvctl.platform.ProcFileSystem;
 
 /**
  * The process tree of one run of an external program. The root process leads its own session and process group. The
@@ -149,7 +150,7 @@ final class ProgramProcessTree {
         });
         isClosed = true;
         members.clear();
-        if (haveAllExited && ProcessTable.IS_AVAILABLE) {
+        if (haveAllExited && ProcFileSystem.IS_AVAILABLE) {
             guard.toHandle().destroyForcibly(); // The guard's own search would find nothing.
         }
         guard.getOutputStream().close();
@@ -170,7 +171,7 @@ final class ProgramProcessTree {
             return;
         }
         members.removeIf(member -> !member.isAlive());
-        if (ProcessTable.IS_AVAILABLE) {
+        if (ProcFileSystem.IS_AVAILABLE) {
             addMembersFromProcFileSystem();
         } else {
             PROCESS_TABLE.addDescendants(members, runId);

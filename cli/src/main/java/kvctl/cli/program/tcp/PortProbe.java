@@ -1,17 +1,14 @@
 package kvctl.cli.program.tcp;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
+import kvctl.platform.ProcFileSystem;
 import kvctl.protocol.ListeningSocket;
 
 /** Checks which ports an external program listens on. Its methods block briefly. */
@@ -40,26 +37,10 @@ final class PortProbe {
             return exposed.isEmpty() ? Optional.empty() : Optional.of(assignedPort);
         }
         return Stream.concat(Stream.of(process.toHandle()), process.descendants())
-                .flatMap(each -> listOpenFiles(each.pid()).stream())
+                .flatMap(each -> ProcFileSystem.listOpenFiles(each.pid()).stream())
                 .filter(file -> file.startsWith("socket:["))
                 .map(socket -> exposed.get(socket.replaceAll("\\D", "")))
                 .filter(Objects::nonNull)
                 .findFirst();
-    }
-
-    private static List<String> listOpenFiles(long pid) {
-        try (Stream<Path> links = Files.list(Path.of("/proc", Long.toString(pid), "fd"))) {
-            return links.map(PortProbe::readSymlinkTarget).toList();
-        } catch (IOException | UncheckedIOException e) {
-            return List.of(); // The process has just exited.
-        }
-    }
-
-    private static String readSymlinkTarget(Path link) {
-        try {
-            return Files.readSymbolicLink(link).toString();
-        } catch (IOException e) {
-            return ""; // The file descriptor has just been closed.
-        }
     }
 }
