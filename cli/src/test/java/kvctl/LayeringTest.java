@@ -419,12 +419,12 @@ final class LayeringTest {
                     + " other systems");
 
     @ArchTest
-    static final ArchRule storageDependsOnlyOnRaft = noClasses()
+    static final ArchRule storageDependsOnlyOnRaftAndPlatformFiles = noClasses()
             .that()
             .resideInAPackage("kvctl.storage..")
             .should()
-            .dependOnClassesThat(
-                    resideInAPackage("kvctl..").and(not(resideInAnyPackage("kvctl.storage..", "kvctl.raft.."))))
+            .dependOnClassesThat(resideInAPackage("kvctl..")
+                    .and(not(resideInAnyPackage("kvctl.storage..", "kvctl.raft..", "kvctl.platform"))))
             .because("storage implements the Raft core's interfaces and must not depend on its callers")
             .allowEmptyShould(true);
 

@@ -7,14 +7,15 @@ import kvctl.cli.command.data.GetCommand;
 import kvctl.cli.command.data.IncrCommand;
 import kvctl.cli.command.node.NodeRunCommand;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.TtyDetector;
 import kvctl.cli.core.shell.CancellableInputStream;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.SignalDispatcher;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.cluster.platform.Platform;
 import kvctl.net.JvmDnsCache;
+import kvctl.platform.OperatingSystem;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -25,14 +26,14 @@ public final class Main {
 
     public static void main(String[] args) {
         Locale.setDefault(Locale.ROOT); // Other programs parse the output, so it must not depend on the locale.
-        if (TtyDetector.IS_WINDOWS) {
+        if (OperatingSystem.CURRENT == OperatingSystem.WINDOWS) {
             System.err.println("kvctl runs on Linux and macOS; on Windows run it in WSL 2.");
             Runtime.getRuntime().halt(ExitCode.CONFIG.code());
         }
         JvmDnsCache.shortenBeforeFirstLookup();
         int code;
         try {
-            code = run(Console.forStandardStreams(), RawArgumentReader.recoverOriginalArguments(args));
+            code = run(Console.forStandardStreams(), Platform.CURRENT.recoverArguments(Main.class, args));
         } finally {
             SignalDispatcher.finishCommand();
         }

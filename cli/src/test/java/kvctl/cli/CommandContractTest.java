@@ -20,6 +20,7 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cluster.platform.RawArgumentReader;
 import kvctl.text.Bytes;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;

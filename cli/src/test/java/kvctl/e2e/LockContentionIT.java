@@ -19,7 +19,7 @@ import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import kvctl.Rounds;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.platform.Platform;
 import kvctl.protocol.Shards;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -90,7 +90,8 @@ final class LockContentionIT {
     void tokensOnlyRiseAndHoldersDoNotOverlap() throws Exception {
         kvctl = new KvctlRunner(temp.resolve("home"));
         startClusterWithTls();
-        List<String> inNewSession = List.of("sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh");
+        List<String> inNewSession =
+                Platform.CURRENT.isolate(Platform.Isolation.DETACHED, List.of()).command();
         smallHeapKvctl = kvctl.withHomeAndEnvironment(".", inNewSession, Map.of("JAVA_TOOL_OPTIONS", "-Xmx32m"));
         Files.createFile(temp.resolve("writes"));
         replaceExitedContenders();
@@ -230,7 +231,10 @@ final class LockContentionIT {
                     "-c",
                     JOB,
                     "sh",
-                    NodeLauncher.NEW_SESSION_SCRIPT,
+                    Platform.CURRENT
+                            .isolate(Platform.Isolation.DETACHED, List.of())
+                            .command()
+                            .get(2),
                     WORKER,
                     temp.toString());
             contenders.put(contender.process().pid(), contender);

@@ -328,7 +328,7 @@ public record ClusterDir(Path root) {
                 .isPresent();
         boolean startedSinceBoot = endpoints().nodes().stream()
                 .flatMap(node -> run(node.name()).stream())
-                .anyMatch(run -> run.process().isFromCurrentBoot());
+                .anyMatch(run -> run.process().id().isFromCurrentBoot());
         return isLaunched && startedSinceBoot || running();
     }
 

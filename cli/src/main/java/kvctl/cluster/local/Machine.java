@@ -1,10 +1,11 @@
 package kvctl.cluster.local;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Properties;
+import kvctl.cluster.platform.Platform;
+import kvctl.platform.ProcFileSystem;
 
 /**
  * Identifies the machine or container on which a cluster was launched. A component is empty if the operating system
@@ -17,10 +18,10 @@ import java.util.Properties;
 record Machine(String hostName, String id, String bootId, String pidNamespace) {
     static Machine current() {
         return new Machine(
-                readHostName(),
+                Platform.CURRENT.readHostName(),
                 readOrEmpty("/etc/machine-id"),
-                readOrEmpty("/proc/sys/kernel/random/boot_id"),
-                readPidNamespace());
+                ProcFileSystem.read("sys/kernel/random/boot_id").strip(),
+                ProcFileSystem.readLink("self/ns/pid"));
     }
 
     /** Returns true if a pid that was recorded on this machine refers to the same process on {@code other}. */
@@ -58,27 +59,6 @@ record Machine(String hostName, String id, String bootId, String pidNamespace) {
                 properties.getProperty("machine_id", ""),
                 properties.getProperty("boot_id", process.born().split("/", -1)[0]),
                 properties.getProperty("pid_namespace", ""));
-    }
-
-    /** Returns the host name without {@code InetAddress}, whose DNS lookup can take seconds. */
-    private static String readHostName() {
-        String name = readOrEmpty("/proc/sys/kernel/hostname");
-        if (!name.isEmpty()) {
-            return name;
-        }
-        try (var output = new ProcessBuilder("uname", "-n").start().getInputStream()) {
-            return new String(output.readAllBytes(), StandardCharsets.UTF_8).strip();
-        } catch (IOException e) {
-            return "";
-        }
-    }
-
-    private static String readPidNamespace() {
-        try {
-            return Files.readSymbolicLink(Path.of("/proc/self/ns/pid")).toString();
-        } catch (IOException e) {
-            return "";
-        }
     }
 
     private static String readOrEmpty(String file) {

@@ -24,6 +24,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.platform.Platform;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.StatusProbe;
@@ -52,9 +53,6 @@ public final class CdsArchive {
 
     /** Disables the C2 compiler, because the JVMs that record class lists exit before it would pay off. */
     private static final String C1_ONLY_FLAG = "-XX:TieredStopAtLevel=1";
-
-    /** Runs the background build at the lowest priority and makes it ignore terminal signals such as Ctrl-C. */
-    private static final String BACKGROUND_SCRIPT = "trap '' INT HUP TSTP; exec nice -n 19 \"$@\"";
 
     /**
      * One example of each command that runs without the full command-line parser, followed by a read of a missing key.
@@ -148,11 +146,9 @@ public final class CdsArchive {
             ClusterDir.createDirectories(dir);
             PlatformFiles.delete(attemptMarker);
             Files.createFile(attemptMarker); // If several commands race to create the marker file, only one succeeds.
-            List<String> args = new ArrayList<>(List.of("/bin/sh", "-c", BACKGROUND_SCRIPT, "sh"));
-            args.addAll(List.of(javaExecutable(), "-jar", jar.toString(), "setup"));
-            new ProcessBuilder(args)
+            Platform.CURRENT
+                    .isolate(Platform.Isolation.BACKGROUND, List.of(javaExecutable(), "-jar", jar.toString(), "setup"))
                     .directory(dir.toFile())
-                    .redirectInput(Path.of("/dev/null").toFile())
                     .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                     .redirectError(ProcessBuilder.Redirect.DISCARD)
                     .start();
@@ -346,7 +342,7 @@ public final class CdsArchive {
         NodeLauncher.sanitizeEnvironment(builder.environment());
         builder.environment().put("KVCTL_HOME", tempKvctlHome(temp).toString());
         return builder.directory(temp.toFile())
-                .redirectInput(Path.of("/dev/null").toFile())
+                .redirectInput(ProcessBuilder.Redirect.DISCARD.file())
                 .redirectOutput(
                         ProcessBuilder.Redirect.appendTo(temp.resolve("out").toFile()))
                 .redirectErrorStream(true)

@@ -14,13 +14,14 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.platform.Platform;
 import kvctl.node.topology.Topology;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The shell command that starts the external program of one node. It can also explain why the program exited.
  *
- * @param line the command line for {@code /bin/sh}
+ * @param line the command line for the system shell
  * @param workingDir the directory in which the command runs
  */
 public record ExternalProgramCommand(String line, String workingDir) {
@@ -121,7 +122,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
 
     /** Quotes a string, if necessary, so that a shell reads it literally as one argument. */
     public static String shellQuote(String value) {
-        return value.matches("[A-Za-z0-9_./:=,+@-]+") ? value : "'" + value.replace("'", "'\\''") + "'";
+        return Platform.CURRENT.quote(value);
     }
 
     /**

@@ -13,6 +13,7 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.platform.Platform;
 import kvctl.node.topology.Topology;
 
 /**
@@ -20,21 +21,6 @@ import kvctl.node.topology.Topology;
  * redirects their output to files.
  */
 public final class NodeLauncher {
-    /**
-     * A shell wrapper that makes a node ignore Ctrl-C, Ctrl-Z and hang-up, which a terminal sends to every foreground
-     * process. Signals that are ignored when a JVM starts stay ignored. Because of {@code exec}, the node keeps the
-     * shell's pid.
-     */
-    private static final String IGNORE_SIGNALS_SCRIPT = "trap '' INT HUP TSTP; exec \"$@\"";
-
-    /**
-     * A shell wrapper that ignores terminal signals and also starts a new session. Tools such as {@code timeout} and CI
-     * servers kill the whole process group of a script, which would include a detached cluster that the script started.
-     * macOS has no {@code setsid} command, so Perl is the fallback.
-     */
-    public static final String NEW_SESSION_SCRIPT = "trap '' INT HUP TSTP; "
-            + "command -v setsid >/dev/null && exec setsid \"$@\"; "
-            + "command -v perl >/dev/null && exec perl -MPOSIX -e 'POSIX::setsid(); exec @ARGV' \"$@\"; exec \"$@\"";
 
     private static final String HEAP_OPTION_PATTERN = "-Xm[nsx].*|-XX:\\w*HeapSize=.*";
     private static final String GC_OPTION_PATTERN = "-XX:[+-]Use\\w*GC|-XX:\\+AggressiveHeap";
@@ -92,11 +78,10 @@ public final class NodeLauncher {
     /** Returns the command line of a node, without the shell wrapper that ignores terminal signals. */
     public List<String> commandLine(Topology topology, Topology.Node node) {
         if (topology.program() != null) {
-            return List.of(
-                    "/bin/sh",
-                    "-c",
-                    ExternalProgramCommand.forNode(dir, topology, node, Map.of())
-                            .line());
+            return Platform.CURRENT
+                    .shell(ExternalProgramCommand.forNode(dir, topology, node, Map.of())
+                            .line())
+                    .command();
         }
         List<String> args = jvmCommand(topology, node);
         args.addAll(List.of("-jar", NodeJar.forCluster(dir).toString(), "node", "run"));
@@ -151,23 +136,22 @@ public final class NodeLauncher {
         if (topology.program() != null) {
             return new ProgramHostLauncher(dir).start(node.name(), jvmCommand(topology, node));
         }
-        List<String> args = new ArrayList<>(List.of(
-                "/bin/sh", "-c", launch.launcher().isPresent() ? IGNORE_SIGNALS_SCRIPT : NEW_SESSION_SCRIPT, "sh"));
-        args.addAll(commandLine(topology, node));
-        Process process = start(new ProcessBuilder(args), out);
+        // Tools such as timeout kill a script's whole process group, which a detached cluster must therefore leave.
+        Platform.Isolation isolation =
+                launch.launcher().isPresent() ? Platform.Isolation.IGNORES_TERMINAL : Platform.Isolation.DETACHED;
+        Process process = start(Platform.CURRENT.isolate(isolation, commandLine(topology, node)), out);
         recordProcessStart(dir, node.name(), process);
         return new StartedProcess.ChildProcess(process);
     }
 
     /**
-     * Starts a JVM with a sanitized environment and with standard input from {@code /dev/null}.
+     * Starts a JVM with a sanitized environment.
      *
      * @param out the file to which standard output and standard error are appended
      */
     static Process start(ProcessBuilder builder, Path out) throws IOException {
         sanitizeEnvironment(builder.environment());
         return builder.directory(out.getParent().toFile())
-                .redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(out.toFile()))
                 .redirectErrorStream(true)
                 .start();

@@ -1,35 +1,19 @@
 package kvctl.cluster.process;
 
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.platform.Platform;
 import kvctl.cluster.view.Poll;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps processes suspended (SIGSTOP) until it is closed. A helper shell suspends them and resumes them as soon as its
+ * Keeps processes suspended (SIGSTOP) until it is closed. A helper process suspends them and resumes them as soon as its
  * pipe from this JVM is closed. The operating system closes that pipe however this JVM exits, so the processes are
  * never left suspended.
  */
 public final class ProcessFreezer implements AutoCloseable {
-    /** The guard's script. Its first argument is a hyphen to signal process groups, and the others are processes. */
-    private static final String GUARD_SCRIPT = ProcessRef.IS_REUSED_FUNCTION + """
-            trap '' PIPE
-            prefix=$1
-            shift
-            processes=$*
-            send() {
-                targets=
-                for process in $processes; do is_reused "$process" || targets="$targets $prefix${process%:*}"; done
-                kill -s "$1" -- $targets 2>/dev/null
-            }
-            send STOP
-            echo
-            read -r end
-            send CONT
-            """;
 
     private static final long POLL_INTERVAL_MS = 1;
 
@@ -57,14 +41,11 @@ public final class ProcessFreezer implements AutoCloseable {
             guard = null;
             return;
         }
-        List<String> args = new ArrayList<>(
-                List.of("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh", "/bin/sh", "-c", GUARD_SCRIPT, "sh"));
-        args.add(areGroups ? "-" : "");
-        processes.forEach(process -> args.add(process.toShellArgument()));
-        guard = new ProcessBuilder(args).start();
+        guard = Platform.CURRENT.startSuspender(
+                processes.stream().map(ProcessRef::id).toList(), areGroups);
         try {
             if (guard.getInputStream().read() < 0) {
-                throw new IOException("the nodes could not be paused: /bin/sh failed");
+                throw new IOException("the nodes could not be paused: the helper process has exited");
             }
             Poll.until(
                     SUSPEND_TIMEOUT_MS,

@@ -10,6 +10,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.platform.Platform;
 import kvctl.cluster.view.Poll;
 import kvctl.platform.PlatformFiles;
 import kvctl.text.ExitCode;
@@ -78,8 +79,7 @@ final class ProgramHostLauncher {
             PlatformFiles.delete(hostDir.startRequestFile(node.name()));
         }
         List<String> main = List.of("-cp", NodeJar.current().toString(), MAIN_CLASS);
-        ProcessBuilder builder = new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh");
-        builder.command().addAll(jvmCommand);
+        ProcessBuilder builder = Platform.CURRENT.isolate(Platform.Isolation.DETACHED, jvmCommand);
         builder.command().addAll(main);
         builder.command().add(dir.root().toAbsolutePath().toString());
         ProcessRef process = NodeLauncher.toProcessRef(NodeLauncher.start(builder, hostDir.jvmOutputFile()));

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * The configuration of an external program, supplied by the user, that every node of a cluster runs instead of kvctl's
  * built-in store.
  *
- * @param command a command line for {@code /bin/sh}, with placeholders such as {@code {data}} that are replaced for
+ * @param command a command line for the system shell, with placeholders such as {@code {data}} that are replaced for
  *     each node
  * @param folder the working directory of the command
  * @param speaks the protocol used to read and write the program's keys

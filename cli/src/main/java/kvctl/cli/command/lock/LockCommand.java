@@ -14,6 +14,8 @@ import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvClient;
 import kvctl.client.KvLock;
+import kvctl.cluster.platform.CommandTree;
+import kvctl.cluster.platform.Platform;
 import kvctl.cluster.view.Time;
 import kvctl.protocol.DurationFormat;
 import kvctl.text.ExitCode;
@@ -188,8 +190,8 @@ public final class LockCommand implements Callable<Integer> {
     private int runWhileHeld(byte[] key, KvLock lock, ProgramLauncher launcher, SignalForwarder signals)
             throws InterruptedException, IOException {
         ProcessBuilder command = launcher.newProcessBuilder(lock.token(), lock.holder());
-        try (ProcessTree processes = new ProcessTree(lock.holder())) {
-            signals.prepare();
+        try (CommandTree processes = Platform.CURRENT.newCommandTree(lock.holder())) {
+
             if (isLost(lock)) {
                 throw new UserException(
                         ExitCode.CONFLICT, describeLoss(key, lock) + " The command was not started.", null);
@@ -197,15 +199,15 @@ public final class LockCommand implements Callable<Integer> {
             if (signals.firstExitCode().isDone()) {
                 return signals.firstExitCode().join();
             }
-            processes.start(command);
+            Process process = processes.start(command);
             signals.forwardTo(processes);
-            CompletableFuture<?> either = CompletableFuture.anyOf(processes.onExit(), lock.lost());
+            CompletableFuture<?> either = CompletableFuture.anyOf(process.onExit(), lock.lost());
             // The timeout also covers a stalled I/O thread, which would report the loss too late.
             while (!shell.clock().await(either, Math.max(0, Math.min(SEARCH_INTERVAL_MS, millisUntilKill(lock))))
                     && !isLost(lock)) {
                 processes.recordDescendants();
             }
-            boolean wasRunning = processes.isCommandAlive();
+            boolean wasRunning = process.isAlive();
             if (wasRunning || millisUntilKill(lock) <= 0) {
                 terminate(processes, lock);
                 String consequence = wasRunning
@@ -213,15 +215,15 @@ public final class LockCommand implements Callable<Integer> {
                         : MAY_HAVE_RUN_UNLOCKED;
                 throw new UserException(ExitCode.UNKNOWN_OUTCOME, describeLoss(key, lock) + consequence, null);
             }
-            finishDescendants(processes, lock, signals.stopScope());
-            return processes.exitCode();
+            finishDescendants(processes, process.waitFor(), lock, signals.stopScope());
+            return process.exitValue();
         }
     }
 
     /** Ends the descendants of a command that a signal has stopped. Any other command may leave a daemon behind. */
-    private void finishDescendants(ProcessTree processes, KvLock lock, SignalForwarder.StopScope scope)
+    private void finishDescendants(CommandTree processes, int exitCode, KvLock lock, SignalForwarder.StopScope scope)
             throws InterruptedException {
-        int signalNumber = processes.exitCode() - 128;
+        int signalNumber = exitCode - 128;
         if (scope == SignalForwarder.StopScope.NONE && (signalNumber < 1 || signalNumber > MAX_SIGNAL_NUMBER)) {
             processes.detach();
             return;
@@ -234,14 +236,14 @@ public final class LockCommand implements Callable<Integer> {
     }
 
     /** Sends SIGTERM to the processes that are still running, and SIGKILL to those that outlast the grace period. */
-    private void terminate(ProcessTree processes, KvLock lock) throws InterruptedException {
+    private void terminate(CommandTree processes, KvLock lock) throws InterruptedException {
         processes.terminate();
         awaitExit(processes, MAX_GRACE_PERIOD_MS, () -> millisUntilKill(lock) <= 0);
         processes.kill();
         awaitExit(processes, KILL_TIMEOUT_MS, () -> false);
     }
 
-    private void awaitExit(ProcessTree processes, long timeoutMs, BooleanSupplier isTooLate) {
+    private void awaitExit(CommandTree processes, long timeoutMs, BooleanSupplier isTooLate) {
         shell.pollUntil(timeoutMs, EXIT_POLL_INTERVAL_MS, () -> isTooLate.getAsBoolean() || !processes.isAlive());
     }
 

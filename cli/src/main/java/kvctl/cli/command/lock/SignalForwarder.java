@@ -1,6 +1,5 @@
 package kvctl.cli.command.lock;
 
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -9,6 +8,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import kvctl.cli.core.shell.SignalDispatcher;
+import kvctl.cluster.platform.CommandTree;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,8 +36,8 @@ final class SignalForwarder implements AutoCloseable {
     private final CompletableFuture<Integer> firstExitCode = new CompletableFuture<>();
     private final List<String> earlySignals = new ArrayList<>();
     private final Map<String, Long> lastGroupSignalNs = new HashMap<>();
-    private volatile @Nullable GroupSignalDetector detector;
-    private @Nullable ProcessTree target;
+
+    private @Nullable CommandTree target;
     private StopScope stopScope = StopScope.NONE;
 
     SignalForwarder() {
@@ -52,13 +52,8 @@ final class SignalForwarder implements AutoCloseable {
         return firstExitCode;
     }
 
-    /** Must be called just before the command starts, because it is assumed to receive all later group signals. */
-    void prepare() throws IOException {
-        detector = new GroupSignalDetector();
-    }
-
     /** Starts forwarding signals, including those that arrived while the command was being started. */
-    synchronized void forwardTo(ProcessTree processes) {
+    synchronized void forwardTo(CommandTree processes) {
         target = processes;
         earlySignals.forEach(this::forwardLater);
     }
@@ -92,7 +87,7 @@ final class SignalForwarder implements AutoCloseable {
     }
 
     private void handleGroupSignals() {
-        for (String name : detector.takeSignals()) {
+        for (String name : target.takeGroupSignals()) {
             SignalDispatcher.exitCodeToEndBy(name);
             recordStop(name, StopScope.GROUP);
             target.signalCommandGroup(name);
@@ -119,8 +114,5 @@ final class SignalForwarder implements AutoCloseable {
     @Override
     public void close() {
         registration.close();
-        if (detector != null) {
-            detector.close();
-        }
     }
 }

@@ -21,6 +21,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.program.process.CallerEnvironment;
+import kvctl.cluster.platform.Platform;
 import kvctl.platform.PlatformFiles;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
@@ -282,7 +283,7 @@ public final class MetaCommands {
         String commandLine = command.isEmpty() ? shell.console().env().getOrDefault("SHELL", "sh") : command;
         shell.console().flush();
         try {
-            Process process = CallerEnvironment.restore(new ProcessBuilder("sh", "-c", commandLine))
+            Process process = CallerEnvironment.restore(Platform.CURRENT.shell(commandLine))
                     .inheritIO()
                     .start();
             int exitCode = process.waitFor();

@@ -11,6 +11,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
+import kvctl.cluster.platform.Platform;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jline.terminal.Terminal;
@@ -109,16 +110,22 @@ public final class Console {
 
     /** Creates a console on the standard streams of this process. */
     public static Console forStandardStreams() {
-        TtyFlags ttyFlags = TtyDetector.detect();
+        TtyFlags ttyFlags = new TtyFlags(isTerminal(0), isTerminal(1), isTerminal(2));
         OutputStream raw = new MonitoredOutputStream(new FileOutputStream(FileDescriptor.out));
         OutputStream out =
-                new BufferedOutputStream(TtyDetector.isStdoutPipe() ? new PipeOutputStream(raw) : raw, 1 << 16);
+                new BufferedOutputStream(Platform.CURRENT.isStdoutPipe() ? new PipeOutputStream(raw) : raw, 1 << 16);
         OutputStream err = new MonitoredOutputStream(new FileOutputStream(FileDescriptor.err));
         // The stream is buffered because FileInputStream.readNBytes queries the file position, which fails on a pipe.
         InputStream in = new BufferedInputStream(new FileInputStream(FileDescriptor.in));
         Console console = new Console(in, out, err, ttyFlags, System.getenv());
         console.ownsProcess = true;
         return console;
+    }
+
+    /** Prefers the property in which the launcher script lists the descriptors that are terminals, such as "012". */
+    private static boolean isTerminal(int descriptor) {
+        String terminals = System.getProperty("kvctl.tty");
+        return terminals == null ? Platform.CURRENT.isTerminal(descriptor) : terminals.indexOf('0' + descriptor) >= 0;
     }
 
     public InputStream in() {

@@ -3,6 +3,7 @@ package kvctl.cli.core.output;
 import java.io.IOException;
 import java.io.OutputStream;
 import kvctl.cli.program.process.CallerEnvironment;
+import kvctl.cluster.platform.Platform;
 import kvctl.text.Bytes;
 
 /** Shows long text in the user's pager. */
@@ -27,7 +28,7 @@ final class Pager {
             return false;
         }
         try {
-            Process pager = CallerEnvironment.restore(new ProcessBuilder("sh", "-c", command))
+            Process pager = CallerEnvironment.restore(Platform.CURRENT.shell(command))
                     .redirectOutput(ProcessBuilder.Redirect.INHERIT)
                     .redirectError(ProcessBuilder.Redirect.INHERIT)
                     .start();

@@ -11,6 +11,7 @@ import kvctl.cli.core.output.MonitoredOutputStream;
 import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.program.process.CallerEnvironment;
+import kvctl.cluster.platform.Platform;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
@@ -68,7 +69,7 @@ public final class CommandLineExecutor {
         console.flush();
         Process process;
         try {
-            ProcessBuilder builder = CallerEnvironment.restore(new ProcessBuilder("sh", "-c", pipe));
+            ProcessBuilder builder = CallerEnvironment.restore(Platform.CURRENT.shell(pipe));
             if (console.ownsProcessStreams()) {
                 builder.redirectOutput(ProcessBuilder.Redirect.INHERIT).redirectError(ProcessBuilder.Redirect.INHERIT);
             } else {

@@ -10,6 +10,7 @@ import java.util.function.Predicate;
 import kvctl.cli.core.output.MonitoredOutputStream;
 import kvctl.cli.core.output.TemporaryFiles;
 import kvctl.cli.core.syntax.InterruptPolicy;
+import kvctl.cluster.platform.Platform;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 import kvctl.text.ExitCode;
@@ -166,9 +167,7 @@ public final class SignalDispatcher implements SignalHandler {
             if (signal != null) {
                 // Signal.raise refuses a signal that has its default action.
                 Signal.handle(signal, SIG_DFL);
-                String kill = "kill -s " + signal.getName() + " "
-                        + ProcessHandle.current().pid();
-                new ProcessBuilder("/bin/sh", "-c", kill).start().onExit().join();
+                Platform.CURRENT.signal(ProcessHandle.current().pid(), signal.getName(), false);
             }
         } catch (IOException | IllegalArgumentException e) {
             // Shells report the exit code in the same way. It also serves process 1, which ignores default actions.

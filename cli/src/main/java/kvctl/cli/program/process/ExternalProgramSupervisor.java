@@ -18,6 +18,8 @@ import kvctl.cli.program.host.ExternalProgramNode;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.platform.Platform;
+import kvctl.cluster.platform.ProgramTree;
 import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.cluster.process.LogTail;
 import kvctl.cluster.process.NodeLauncher;
@@ -26,7 +28,7 @@ import kvctl.platform.PlatformFiles;
 import kvctl.text.TimeOfDay;
 
 /**
- * Supervises one run of an external program, from its start until its whole {@link ProgramProcessTree} has exited.
+ * Supervises one run of an external program, from its start until its whole {@link ProgramTree} has exited.
  */
 final class ExternalProgramSupervisor {
     /** The size at which the program's log is rotated. The current and the previous file are kept. */
@@ -43,7 +45,7 @@ final class ExternalProgramSupervisor {
     private final String node;
     private final ExternalProgramCommand command;
     private final ExternalProgramHost host;
-    private final ProgramProcessTree processTree;
+    private final ProgramTree processTree;
     private final Process process;
 
     /** Whether commands in other processes control the node. They record the requested state in its run file. */
@@ -77,8 +79,10 @@ final class ExternalProgramSupervisor {
         this.host = host;
         this.hasRunFile = hasRunFile;
         boolean logsOutput = topology.program().hasPort();
+        ProcessBuilder builder = CallerEnvironment.restore(new ProcessBuilder()).redirectErrorStream(logsOutput);
         // A program can use KVCTL_NODE to detect that it runs under kvctl.
-        this.processTree = new ProgramProcessTree(command, Map.of("KVCTL_NODE", node.name()), logsOutput);
+        builder.environment().put("KVCTL_NODE", node.name());
+        this.processTree = Platform.CURRENT.startProgram(builder, command.line(), command.workingDir());
         this.process = processTree.root();
         this.logStream = logsOutput ? process.getInputStream() : process.getErrorStream();
     }

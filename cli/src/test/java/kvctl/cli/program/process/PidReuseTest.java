@@ -8,10 +8,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.ExternalProgramCommand;
+import kvctl.cluster.platform.Platform;
+import kvctl.cluster.platform.ProgramTree;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -77,12 +77,12 @@ final class PidReuseTest {
         private static ProcessRef reusePidOfFormerParent() throws Exception {
             Process parent = new ProcessBuilder("sh", "-c", "sleep 120 & echo $!; read line").start();
             ProcessRef unrelated = readProcess(parent);
-            ProgramProcessTree earlier = start("sleep 120");
+            ProgramTree earlier = start("sleep 120");
             earlier.refresh();
             parent.getOutputStream().close();
             parent.waitFor();
             earlier.refresh();
-            ProgramProcessTree tree = start(reusePid(parent.pid()) + "sleep 120 & echo $!; wait");
+            ProgramTree tree = start(reusePid(parent.pid()) + "sleep 120 & echo $!; wait");
             readProcess(tree.root());
             tree.close();
             earlier.close();
@@ -91,7 +91,7 @@ final class PidReuseTest {
 
         /** Gives an unrelated session the pid of a program that has exited, and lets the session's leader exit too. */
         private static ProcessRef reuseSessionId() throws Exception {
-            ProgramProcessTree tree = start("true");
+            ProgramTree tree = start("true");
             tree.root().waitFor();
             tree.refresh();
             String script = "read line;" + reusePid(tree.root().pid()) + "setsid sh -c 'sleep 120 & echo $!'; true";
@@ -103,8 +103,8 @@ final class PidReuseTest {
             return unrelated;
         }
 
-        private static ProgramProcessTree start(String line) throws IOException {
-            return new ProgramProcessTree(new ExternalProgramCommand(line, "."), Map.of(), false);
+        private static ProgramTree start(String line) throws IOException {
+            return Platform.CURRENT.startProgram(new ProcessBuilder(), line, ".");
         }
 
         private static ProcessRef readProcess(Process printer) throws IOException {

@@ -1,4 +1,4 @@
-package kvctl.cli.program.process;
+package kvctl.cluster.platform;
 
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Lists the processes in Linux's {@code /proc} file system. The grader searches for the processes of its nodes many
  * times per second, so a listing that closely follows another one reads the files of new processes only. Thread-safe.
  */
-public final class ProcessTable {
+final class ProcessTable {
 
     /** The longest interval between two listings in which a pid is assumed not to be freed and used again. */
     private static final long MAX_CACHE_AGE_NS = TimeUnit.SECONDS.toNanos(2);
@@ -42,7 +42,7 @@ public final class ProcessTable {
             long sessionId,
             @Nullable String variable) {}
 
-    public ProcessTable(String variableName) {
+    ProcessTable(String variableName) {
         this.variablePrefix = variableName + "=";
     }
 
@@ -50,7 +50,7 @@ public final class ProcessTable {
      * Adds the descendants of the given processes to the set. On Linux, this includes all processes in which the table's
      * variable has the given value, so a descendant is found even if its parent has exited.
      */
-    public void addDescendants(Set<ProcessHandle> members, String value) {
+    void addDescendants(Set<ProcessHandle> members, String value) {
         if (ProcFileSystem.IS_AVAILABLE) {
             addDescendants(members, value, list(), entry -> false);
         } else {

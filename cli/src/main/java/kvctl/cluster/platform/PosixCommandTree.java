@@ -1,4 +1,4 @@
-package kvctl.cli.command.lock;
+package kvctl.cluster.platform;
 
 import java.io.IOException;
 import java.io.PrintStream;
@@ -6,12 +6,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
-import kvctl.cli.program.process.ProcessTable;
-import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.NodeLauncher;
+import java.util.stream.Stream;
 
 /**
  * A running command and its descendants. The command stays in kvctl's process group so that it can use the terminal.
@@ -21,14 +18,13 @@ import kvctl.cluster.process.NodeLauncher;
  * <p>A watchdog shell kills these processes when its pipe from this JVM is closed. The operating system closes that
  * pipe however the JVM exits. The watchdog has its own session, so it survives SIGKILL to kvctl's process group.
  */
-final class ProcessTree implements AutoCloseable {
-    static final String HOLDER_VARIABLE = "KVCTL_LOCK_HOLDER";
+final class PosixCommandTree implements CommandTree {
 
     /**
      * The argument is the holder's environment entry, and each line of input replaces the list of known processes. A
      * process is suspended before its children are listed, so that it cannot start another one unnoticed.
      */
-    private static final String WATCHDOG_SCRIPT = ProcessRef.IS_REUSED_FUNCTION + """
+    private static final String WATCHDOG_SCRIPT = PosixPlatform.IS_REUSED_FUNCTION + """
             trap '' HUP INT QUIT TERM TSTP USR1 USR2 PIPE
             kill_tree() {
               kill -s STOP "$1" || return
@@ -51,56 +47,44 @@ final class ProcessTree implements AutoCloseable {
     private final ProcessTable processTable = new ProcessTable(HOLDER_VARIABLE);
     private final String holder;
     private final Process watchdog;
+    private final GroupSignalDetector groupSignals;
     private final PrintStream watchdogInput;
     private final Set<ProcessHandle> members = new LinkedHashSet<>();
     private volatile Process command;
-    private List<ProcessRef> running = List.of();
+    private List<ProcessId> running = List.of();
 
     /** Starts the watchdog and waits until it is ready. */
-    ProcessTree(String holder) throws IOException {
+    PosixCommandTree(String holder) throws IOException {
         this.holder = holder;
-        ProcessBuilder shell = new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh");
-        shell.command()
-                .addAll(List.of(
-                        "/bin/sh", "-c", WATCHDOG_SCRIPT, "kvctl-lock-watchdog", HOLDER_VARIABLE + "=" + holder));
+        ProcessBuilder shell =
+                PosixPlatform.detachScript(WATCHDOG_SCRIPT, "kvctl-lock-watchdog", HOLDER_VARIABLE + "=" + holder);
         watchdog = shell.redirectError(ProcessBuilder.Redirect.DISCARD).start();
         watchdogInput = new PrintStream(watchdog.getOutputStream(), true, StandardCharsets.US_ASCII);
         if (watchdog.getInputStream().read() < 0) {
             throw new IOException("its watchdog has exited");
         }
+        groupSignals = new GroupSignalDetector();
     }
 
-    /** Starts the command, whose environment must have the holder id in {@link #HOLDER_VARIABLE}. */
-    synchronized void start(ProcessBuilder builder) throws IOException {
+    @Override
+    public synchronized Process start(ProcessBuilder builder) throws IOException {
         command = builder.start();
         watchdogInput.println(command.pid() + ":"); // Reading the start time takes a moment, in which the JVM may die.
         members.add(command.toHandle());
         updateRunning();
+        return command;
     }
 
-    CompletableFuture<?> onExit() {
-        return command.onExit();
-    }
-
-    boolean isCommandAlive() {
-        return command.isAlive();
-    }
-
-    /** Waits for the command and returns its exit code, which is 128 plus the signal's number if a signal ended it. */
-    int exitCode() throws InterruptedException {
-        return command.waitFor();
-    }
-
-    /** Returns whether the command or one of its descendants is still running. */
-    synchronized boolean isAlive() {
-        if (running.stream().allMatch(process -> process.life() == ProcessRef.Life.GONE)) {
+    @Override
+    public synchronized boolean isAlive() {
+        if (running.stream().allMatch(process -> process.state() == ProcessId.State.GONE)) {
             recordDescendants();
         }
         return !running.isEmpty();
     }
 
-    /** Records the current descendants, so that they are still known as orphans that have cleared their environment. */
-    synchronized void recordDescendants() {
+    @Override
+    public synchronized void recordDescendants() {
         members.removeIf(member -> !member.isAlive());
         processTable.addDescendants(members, holder);
         updateRunning();
@@ -108,61 +92,64 @@ final class ProcessTree implements AutoCloseable {
 
     private void updateRunning() {
         running = members.stream()
-                .flatMap(member -> ProcessRef.of(member.pid()).filter(process -> member.isAlive()).stream())
-                .filter(process -> process.life() != ProcessRef.Life.GONE)
+                .flatMap(member -> Stream.of(ProcessId.of(member)).filter(process -> member.isAlive()))
+                .filter(process -> process.state() != ProcessId.State.GONE)
                 .toList();
-        watchdogInput.println(running.stream().map(ProcessRef::toShellArgument).collect(Collectors.joining(" ")));
+        watchdogInput.println(running.stream().map(ProcessId::toShellArgument).collect(Collectors.joining(" ")));
     }
 
-    /** Sends a signal such as {@code TERM} to the command alone. */
-    void signalCommand(String name) {
+    @Override
+    public void signalCommand(String name) {
         sendSignal(name, command.pid());
     }
 
-    /** Sends a signal to the process group that the command leads, and returns false if it leads none. */
-    boolean signalCommandGroup(String name) {
+    @Override
+    public boolean signalCommandGroup(String name) {
         return sendSignal(name, -command.pid());
+    }
+
+    @Override
+    public Set<String> takeGroupSignals() {
+        return groupSignals.takeSignals();
     }
 
     /** Returns false also if the command belongs to another user, as with sudo. It keeps the lock until it exits. */
     private boolean sendSignal(String name, long target) {
         try {
-            return command.isAlive()
-                    && new ProcessBuilder("/bin/sh", "-c", "kill -s " + name + " -- " + target)
-                                    .start()
-                                    .onExit()
-                                    .join()
-                                    .exitValue()
-                            == 0;
+            if (!command.isAlive()) {
+                return false;
+            }
+            Platform.CURRENT.signal(target, name, false);
+            return true;
         } catch (IOException e) {
             return false;
         }
     }
 
-    /** Sends SIGTERM to the command and its descendants. */
-    synchronized void terminate() {
+    @Override
+    public synchronized void terminate() {
         recordDescendants();
-        running.forEach(ProcessRef::terminate);
+        running.forEach(ProcessId::terminate);
     }
 
-    /** Sends SIGKILL to the command and its descendants. */
-    synchronized void kill() throws InterruptedException {
+    @Override
+    public synchronized void kill() throws InterruptedException {
         if (isAlive()) {
             watchdogInput.close();
             watchdog.waitFor(WATCHDOG_TIMEOUT_MS, TimeUnit.MILLISECONDS);
             recordDescendants();
-            running.forEach(ProcessRef::kill);
+            running.forEach(ProcessId::kill);
         }
     }
 
-    /** Lets the remaining descendants outlive kvctl. */
-    void detach() {
+    @Override
+    public void detach() {
         watchdog.toHandle().destroyForcibly();
     }
 
-    /** Ends the watchdog, which kills the processes that are still running unless they have been detached. */
     @Override
     public synchronized void close() {
+        groupSignals.close();
         watchdogInput.close();
     }
 }

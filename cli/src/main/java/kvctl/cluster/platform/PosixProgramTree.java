@@ -1,18 +1,14 @@
-package kvctl.cli.program.process;
+package kvctl.cluster.platform;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
-import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.ExternalProgramCommand;
-import kvctl.cluster.process.NodeLauncher;
-import kvctl.cluster.view.Poll;
+import java.util.concurrent.locks.LockSupport;
 import kvctl.platform.ProcFileSystem;
 
 /**
@@ -24,7 +20,7 @@ import kvctl.platform.ProcFileSystem;
  * kills the tree when its pipe from this JVM is closed, which the operating system does however this JVM exits. This
  * class is thread-safe.
  */
-final class ProgramProcessTree {
+final class PosixProgramTree implements ProgramTree {
     private static final String RUN_ID_VARIABLE = "KVCTL_RUN_ID";
 
     /**
@@ -58,8 +54,6 @@ final class ProgramProcessTree {
             """;
 
     private static final ProcessTable PROCESS_TABLE = new ProcessTable(RUN_ID_VARIABLE);
-    private static final long EXIT_TIMEOUT_MS = 5_000;
-    private static final long POLL_INTERVAL_MS = 1;
 
     /** The time after which {@link #pause} searches for new processes, which is too expensive to do on every call. */
     private static final long REFRESH_INTERVAL_NS = TimeUnit.SECONDS.toNanos(5);
@@ -75,21 +69,15 @@ final class ProgramProcessTree {
     private boolean ownsSession = true;
     private boolean isClosed;
 
-    /**
-     * Starts the guard and then the program.
-     *
-     * @param mergesOutput whether standard error is merged into standard output
-     */
-    ProgramProcessTree(ExternalProgramCommand command, Map<String, String> environment, boolean mergesOutput)
-            throws IOException {
-        ProcessBuilder program = processBuilderInNewSession(
-                "cd -- \"$1\" && exec /bin/sh -c \"$2\"", command.workingDir(), command.line());
-        CallerEnvironment.restore(program).environment().putAll(environment);
+    /** Starts the guard and then the program. */
+    PosixProgramTree(ProcessBuilder program, String line, String workingDir) throws IOException {
+        program.command(PosixPlatform.detachScript("cd -- \"$1\" && exec /bin/sh -c \"$2\"", "sh", workingDir, line)
+                .command());
         program.environment().put(RUN_ID_VARIABLE, runId);
-        this.guard = processBuilderInNewSession(GUARD_SCRIPT, RUN_ID_VARIABLE + "=" + runId)
+        this.guard = PosixPlatform.detachScript(GUARD_SCRIPT, "sh", RUN_ID_VARIABLE + "=" + runId)
                 .start();
         try {
-            this.root = program.redirectErrorStream(mergesOutput).start();
+            this.root = program.start();
             writeToGuard(Long.toString(root.pid()));
         } catch (IOException e) {
             guard.getOutputStream().close();
@@ -99,34 +87,27 @@ final class ProgramProcessTree {
         members.add(root.toHandle());
     }
 
-    private static ProcessBuilder processBuilderInNewSession(String script, String... arguments) {
-        ProcessBuilder builder =
-                new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh", "/bin/sh", "-c", script);
-        builder.command().add("sh");
-        builder.command().addAll(List.of(arguments));
-        return builder;
-    }
-
-    Process root() {
+    @Override
+    public Process root() {
         return root;
     }
 
-    /** Sends SIGSTOP to the known processes and to the process groups that they lead. */
-    synchronized void pause() throws IOException {
+    @Override
+    public synchronized void pause() throws IOException {
         if (members.removeIf(member -> !member.isAlive()) || System.nanoTime() - nextRefreshNs >= 0) {
             refresh();
         }
         sendSignal("STOP");
     }
 
-    /** Sends SIGCONT to the known processes and to the process groups that they lead. */
-    synchronized void resume() throws IOException {
+    @Override
+    public synchronized void resume() throws IOException {
         members.removeIf(member -> !member.isAlive());
         sendSignal("CONT");
     }
 
-    /** Sends SIGKILL to all processes, without waiting for them to exit. */
-    synchronized void kill() {
+    @Override
+    public synchronized void kill() {
         refresh(); // The search comes first, because a process loses its children when it exits.
         try {
             sendSignal("KILL");
@@ -135,19 +116,17 @@ final class ProgramProcessTree {
         }
     }
 
-    /** Kills all processes, waits for a limited time until they have exited, and terminates the guard. */
-    synchronized void close() throws IOException, InterruptedException {
-        if (!members.stream().allMatch(ProgramProcessTree::hasExited)) {
+    @Override
+    public synchronized void close() throws IOException, InterruptedException {
+        if (!members.stream().allMatch(PosixProgramTree::hasExited)) {
             kill();
         }
-        boolean haveAllExited = Poll.until(EXIT_TIMEOUT_MS, POLL_INTERVAL_MS, () -> {
-            // Search after the known processes have exited, because until then they can fork during the search.
-            if (!members.stream().allMatch(ProgramProcessTree::hasExited)) {
-                return false;
-            }
-            kill();
-            return members.stream().allMatch(ProgramProcessTree::hasExited);
-        });
+        long startNs = System.nanoTime();
+        boolean haveAllExited = killRemaining();
+        while (!haveAllExited && System.nanoTime() - startNs < EXIT_TIMEOUT_NS) {
+            LockSupport.parkNanos(POLL_INTERVAL_NS);
+            haveAllExited = killRemaining();
+        }
         isClosed = true;
         members.clear();
         if (haveAllExited && ProcFileSystem.IS_AVAILABLE) {
@@ -157,16 +136,24 @@ final class ProgramProcessTree {
         guard.waitFor();
     }
 
+    /** Returns true if all processes have exited. Searches only once the known ones, which could fork, have exited. */
+    private boolean killRemaining() {
+        if (!members.stream().allMatch(PosixProgramTree::hasExited)) {
+            return false;
+        }
+        kill();
+        return members.stream().allMatch(PosixProgramTree::hasExited);
+    }
+
     /** Returns true if the process is gone or a zombie. Its files and ports are open until its last thread exits. */
     private static boolean hasExited(ProcessHandle process) {
         return !process.isAlive()
-                || ProcessRef.of(process.pid())
-                        .map(ref -> ref.life() == ProcessRef.Life.GONE && ref.isStill())
-                        .orElse(true);
+                || (Platform.CURRENT.readState(process.pid()) == ProcessId.State.GONE
+                        && Platform.CURRENT.isStill(ProcessId.of(process)));
     }
 
-    /** Searches for new processes of the tree, and forgets those that no longer exist. */
-    synchronized void refresh() {
+    @Override
+    public synchronized void refresh() {
         if (isClosed) {
             return;
         }

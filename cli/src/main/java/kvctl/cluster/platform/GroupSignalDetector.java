@@ -1,4 +1,4 @@
-package kvctl.cli.command.lock;
+package kvctl.cluster.platform;
 
 import java.io.BufferedReader;
 import java.io.IOException;

@@ -1,4 +1,4 @@
-package kvctl.cli;
+package kvctl.cluster.platform;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -8,7 +8,7 @@ import java.util.List;
 import kvctl.text.Bytes;
 
 /** Recovers the command-line arguments exactly as the user passed them, regardless of the locale. */
-final class RawArgumentReader {
+public final class RawArgumentReader {
     private RawArgumentReader() {}
 
     /**
@@ -37,7 +37,7 @@ final class RawArgumentReader {
     }
 
     /** Splits the contents of {@code /proc/self/cmdline} into arguments, each of which is terminated by a NUL byte. */
-    static List<String> splitAtNulBytes(byte[] commandLine) {
+    public static List<String> splitAtNulBytes(byte[] commandLine) {
         List<String> args = new ArrayList<>();
         int start = 0;
         for (int i = 0; i < commandLine.length; i++) {

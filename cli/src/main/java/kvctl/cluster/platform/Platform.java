@@ -1,0 +1,92 @@
+package kvctl.cluster.platform;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import kvctl.platform.ProcFileSystem;
+
+/**
+ * The operations on processes and the console that differ between operating systems. {@link kvctl.platform.PlatformFiles}
+ * has those on files. Implementations are thread-safe.
+ */
+public interface Platform {
+    Platform CURRENT = ProcFileSystem.IS_AVAILABLE ? new LinuxPlatform() : new PosixPlatform();
+
+    /** How far a child process is shielded from its parent's terminal. */
+    enum Isolation {
+        /** The child ignores Ctrl-C, Ctrl-Z and hang-up. */
+        IGNORES_TERMINAL,
+        /** The child also runs at the lowest priority. */
+        BACKGROUND,
+        /** The child ignores the terminal, and survives a signal to its parent's whole process group. */
+        DETACHED
+    }
+
+    /** Returns the boot id and start tick of a process, or an empty string if the system does not provide them. */
+    default String readStartId(long pid) {
+        return "";
+    }
+
+    /** Returns the state of whichever process has the pid. */
+    ProcessId.State readState(long pid);
+
+    /** Returns true if no thread of the process is running. */
+    default boolean isStill(ProcessId process) {
+        return process.state() != ProcessId.State.RUNNING;
+    }
+
+    /** Returns the arguments of a process, or empty if it has exited or belongs to another user. */
+    Optional<String[]> readCommandLine(long pid);
+
+    /** Returns the host name without {@code InetAddress}, whose DNS lookup can take seconds. */
+    String readHostName();
+
+    /** Requests a graceful shutdown. A process that does not handle the request is killed. */
+    void terminate(ProcessHandle process);
+
+    /**
+     * Sends a signal such as {@code STOP} to a process.
+     *
+     * @param toGroup whether the other members of the process group that the process leads receive the signal too
+     */
+    void signal(long pid, String name, boolean toGroup) throws IOException;
+
+    /** Returns a builder for a process that has no standard input and does not react to the terminal. */
+    ProcessBuilder isolate(Isolation isolation, List<String> command);
+
+    /** Returns a builder that runs a line in the system shell. */
+    ProcessBuilder shell(String line);
+
+    /** Quotes a string, if necessary, so that the system shell reads it literally as one argument. */
+    String quote(String value);
+
+    /**
+     * Returns the command line that runs a user's program with exactly the given arguments.
+     *
+     * @throws kvctl.text.UserException if the program does not exist, or an argument cannot be passed unchanged
+     */
+    List<String> prepareCommand(List<String> command);
+
+    /**
+     * Starts a helper process that suspends the processes, prints a line, and resumes them at the end of its input.
+     *
+     * @param areGroups true if each process leads a process group, all of whose members are to be suspended
+     */
+    Process startSuspender(List<ProcessId> processes, boolean areGroups) throws IOException;
+
+    /** Runs a line of shell code with the environment and the streams that the builder specifies. */
+    ProgramTree startProgram(ProcessBuilder builder, String line, String workingDir) throws IOException;
+
+    CommandTree newCommandTree(String holder) throws IOException;
+
+    /** Returns the arguments of {@code main} as the caller passed them, because the JVM's decoding may change them. */
+    default String[] recoverArguments(Class<?> mainClass, String[] args) {
+        return args;
+    }
+
+    /** Returns whether a standard stream, numbered from 0 to 2, is a terminal. */
+    boolean isTerminal(int descriptor);
+
+    /** Returns whether standard output is a pipe or socket, whose reader may exit early, or true if that is unknown. */
+    boolean isStdoutPipe();
+}

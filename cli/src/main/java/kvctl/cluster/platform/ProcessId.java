@@ -1,0 +1,68 @@
+package kvctl.cluster.platform;
+
+import java.time.Instant;
+import java.util.Optional;
+import kvctl.platform.ProcFileSystem;
+
+/**
+ * Identifies a process even if its pid is reused.
+ *
+ * @param startMs the start time, in milliseconds since the epoch
+ * @param startId the {@linkplain Platform#readStartId start id}, which takes precedence because it ignores the wall clock
+ */
+public record ProcessId(long pid, long startMs, String startId) {
+    /**
+     * The tolerance for comparing start times. Linux rounds the boot time to seconds, so two readings for the same
+     * process may differ by about a second.
+     */
+    private static final long START_TOLERANCE_MS = 1_500;
+
+    /** The state of a process. A zombie counts as gone. */
+    public enum State {
+        RUNNING,
+        PAUSED,
+        GONE
+    }
+
+    public static ProcessId of(ProcessHandle process) {
+        return new ProcessId(process.pid(), readStartTimeMs(process), Platform.CURRENT.readStartId(process.pid()));
+    }
+
+    public State state() {
+        Optional<ProcessHandle> handle = ProcessHandle.of(pid);
+        if (handle.isEmpty()) {
+            return State.GONE;
+        }
+        boolean isSameProcess = startId.isEmpty() || !ProcFileSystem.IS_AVAILABLE
+                ? Math.abs(readStartTimeMs(handle.get()) - startMs) <= START_TOLERANCE_MS
+                : startId.equals(Platform.CURRENT.readStartId(pid));
+        return isSameProcess ? Platform.CURRENT.readState(pid) : State.GONE;
+    }
+
+    /** Returns false only if the machine is known to have rebooted since the process started. */
+    public boolean isFromCurrentBoot() {
+        String ownStartId = Platform.CURRENT.readStartId(ProcessHandle.current().pid());
+        return startId.isEmpty() || startId.startsWith(ownStartId.substring(0, ownStartId.indexOf('/') + 1));
+    }
+
+    public void terminate() {
+        findHandle().ifPresent(Platform.CURRENT::terminate);
+    }
+
+    public void kill() {
+        findHandle().ifPresent(ProcessHandle::destroyForcibly);
+    }
+
+    /** Returns the argument for {@link PosixPlatform#IS_REUSED_FUNCTION}. */
+    public String toShellArgument() {
+        return pid + ":" + startId.substring(startId.indexOf('/') + 1);
+    }
+
+    private Optional<ProcessHandle> findHandle() {
+        return state() == State.GONE ? Optional.empty() : ProcessHandle.of(pid);
+    }
+
+    private static long readStartTimeMs(ProcessHandle handle) {
+        return handle.info().startInstant().map(Instant::toEpochMilli).orElse(0L);
+    }
+}
