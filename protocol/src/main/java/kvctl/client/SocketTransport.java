@@ -21,6 +21,7 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import kvctl.net.HostResolver;
 import kvctl.net.IpAddresses;
+import kvctl.platform.OperatingSystem;
 import kvctl.protocol.Hello;
 import org.jspecify.annotations.Nullable;
 
@@ -68,6 +69,9 @@ final class SocketTransport implements Transport {
      * {@code /dev/urandom}, because {@code SecureRandom} is slow to initialize.
      */
     private static long generateSeed() {
+        if (OperatingSystem.CURRENT == OperatingSystem.WINDOWS) {
+            return new SecureRandom().nextLong(); // Any user could create C:\dev.
+        }
         try (InputStream device = new FileInputStream("/dev/urandom")) {
             return ByteBuffer.wrap(device.readNBytes(Long.BYTES)).getLong();
         } catch (IOException | BufferUnderflowException noDevice) {

@@ -65,4 +65,11 @@ public final class ProcFileSystem {
                 .map(descriptor -> readLink(pid + "/fd/" + descriptor))
                 .toList();
     }
+
+    static boolean hasOpenFilesBelow(Path dir) {
+        String prefix = dir.toAbsolutePath() + "/";
+        return listPids().stream()
+                .flatMap(pid -> listOpenFiles(pid).stream())
+                .anyMatch(file -> file.startsWith(prefix));
+    }
 }

@@ -28,6 +28,9 @@ final class DirectoryLock implements AutoCloseable {
 
     private static final long POLL_INTERVAL_MS = 20;
 
+    /** The position of the lock. It is far beyond the pid, because Windows lets no other process read a locked range. */
+    private static final long LOCKED_BYTE = 1 << 30;
+
     private final Path dir;
     private final FileChannel channel;
 
@@ -64,7 +67,7 @@ final class DirectoryLock implements AutoCloseable {
         boolean acquired = false;
         try {
             channel = FileChannel.open(dir.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-            FileLock lock = channel.tryLock();
+            FileLock lock = channel.tryLock(LOCKED_BYTE, 1, false);
             if (lock == null) {
                 return null;
             }

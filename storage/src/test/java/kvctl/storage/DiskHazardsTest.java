@@ -384,7 +384,8 @@ class DiskHazardsTest extends DiskFixture {
         Path output = temp.resolve("output");
         Process child = StorageChildProcess.start(other, output);
         try {
-            await().atMost(CHILD_TIMEOUT).until(() -> Files.readString(output).startsWith("ready"));
+            await().atMost(CHILD_TIMEOUT)
+                    .until(() -> Files.readString(output).lines().anyMatch(line -> line.startsWith("ready")));
             assertThatThrownBy(() -> openStorage(other))
                     .isInstanceOf(StorageException.class)
                     .hasMessage(other + " is in use by process " + child.pid());

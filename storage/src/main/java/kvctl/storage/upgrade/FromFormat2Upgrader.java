@@ -85,7 +85,7 @@ public final class FromFormat2Upgrader {
             // Write the checksum trailer twice: if a file has only its first trailer and a checksum does not match,
             // recovery drops the file as never synced instead of reporting corruption.
             trailer.writeNextVersion(file, length, tailCrc);
-            file.getFD().sync();
+            PlatformFiles.sync(file, xodusFilePath(address));
         }
         PlatformFiles.delete(checksumPath);
     }

@@ -3,12 +3,12 @@ package kvctl.storage.wal;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
-import java.nio.MappedByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.zip.CRC32C;
+import kvctl.platform.OperatingSystem;
 import kvctl.platform.PlatformFiles;
 import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.common.StorageException;
@@ -30,7 +30,11 @@ public final class FileMetadataStore implements MetadataStore {
     private final Path dir;
     private final Path hardStatePath;
     private final RandomAccessFile file;
-    private final MappedByteBuffer mappedMark;
+    private final ByteBuffer storedMark;
+
+    /** Replaces the mapping on Windows, which cannot delete a file until a garbage collection has unmapped it. */
+    private final @Nullable RandomAccessFile unmappedMarkFile;
+
     private final byte[] markBytes = new byte[MARK_BYTES];
     private final ByteBuffer markBuffer = ByteBuffer.wrap(markBytes);
     private final CRC32C crc = new CRC32C();
@@ -39,16 +43,24 @@ public final class FileMetadataStore implements MetadataStore {
         this.faults = faults;
         this.dir = dir;
         hardStatePath = dir.resolve(HardStateSlots.FILE_NAME);
-        file = new RandomAccessFile(hardStatePath.toFile(), "rw");
+        file = PlatformFiles.open(hardStatePath, "rw");
         if (file.length() < 2L * SLOT_BYTES) {
             file.setLength(2L * SLOT_BYTES);
             PlatformFiles.sync(dir);
         }
         // A killed process may have left unsynced data, which must be durable before the node acts on it.
-        file.getFD().sync();
-        try (RandomAccessFile markFile =
-                new RandomAccessFile(dir.resolve("mark").toFile(), "rw")) {
-            mappedMark = markFile.getChannel().map(FileChannel.MapMode.READ_WRITE, 0, MARK_BYTES);
+        PlatformFiles.sync(file, hardStatePath);
+        RandomAccessFile markFile = PlatformFiles.open(dir.resolve("mark"), "rw");
+        if (OperatingSystem.CURRENT == OperatingSystem.WINDOWS) {
+            unmappedMarkFile = markFile;
+            storedMark = ByteBuffer.allocate(MARK_BYTES);
+            markFile.setLength(MARK_BYTES);
+            markFile.readFully(storedMark.array());
+        } else {
+            unmappedMarkFile = null;
+            try (markFile) {
+                storedMark = markFile.getChannel().map(FileChannel.MapMode.READ_WRITE, 0, MARK_BYTES);
+            }
         }
     }
 
@@ -76,7 +88,7 @@ public final class FileMetadataStore implements MetadataStore {
                 file.seek((long) slot * SLOT_BYTES);
                 file.write(slotBytes);
             });
-            faults.interceptIo("syncPromises", () -> file.getFD().sync());
+            faults.interceptIo("syncPromises", () -> PlatformFiles.sync(file, hardStatePath));
         } catch (IOException e) {
             throw new StorageException("can't write " + hardStatePath + ": " + e.getMessage(), e);
         }
@@ -98,11 +110,11 @@ public final class FileMetadataStore implements MetadataStore {
         Path tempPath = dir.resolve(name + ".new");
         try {
             faults.beforeIo("writePromises");
-            try (RandomAccessFile tempFile = new RandomAccessFile(tempPath.toFile(), "rw")) {
+            try (RandomAccessFile tempFile = PlatformFiles.open(tempPath, "rw")) {
                 tempFile.setLength(0);
                 tempFile.write(content);
                 faults.beforeIo("syncPromises");
-                tempFile.getFD().sync();
+                PlatformFiles.sync(tempFile, tempPath);
             }
             PlatformFiles.rename(tempPath, dir.resolve(name));
             PlatformFiles.sync(dir);
@@ -113,7 +125,7 @@ public final class FileMetadataStore implements MetadataStore {
 
     @Override
     public long readSyncedWalPosition() {
-        mappedMark.get(0, markBytes);
+        storedMark.get(0, markBytes);
         return markBuffer.getInt(12) == computeCrc(markBytes, 0, 12) ? markBuffer.getLong(0) : 0;
     }
 
@@ -123,14 +135,22 @@ public final class FileMetadataStore implements MetadataStore {
         markBuffer.putInt(8, 0);
         markBuffer.putInt(12, computeCrc(markBytes, 0, 12));
         // Storing the same bytes would dirty the page, so an idle node would keep writing to its disk.
-        if (!mappedMark.equals(markBuffer)) {
-            mappedMark.put(0, markBytes);
+        if (!storedMark.equals(markBuffer)) {
+            storedMark.put(0, markBytes);
+            try {
+                if (unmappedMarkFile != null) {
+                    unmappedMarkFile.seek(0);
+                    unmappedMarkFile.write(markBytes);
+                }
+            } catch (IOException e) {
+                throw new StorageException("can't write " + dir.resolve("mark") + ": " + e.getMessage(), e);
+            }
         }
     }
 
     @Override
     public void close() {
-        try {
+        try (unmappedMarkFile) {
             file.close();
         } catch (IOException e) {
             // A failure to close is harmless, because every write has already been synced.

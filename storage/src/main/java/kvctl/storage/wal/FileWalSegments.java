@@ -12,9 +12,9 @@ import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.common.StorageException;
 
 /**
- * Stores {@link WalSegments} as numbered files in a directory. The files are opened with {@code O_DSYNC}, so each write
- * makes the data durable without waiting for metadata such as timestamps. Thread interrupts do not affect these writes
- * (HAZARDS D3).
+ * Stores {@link WalSegments} as numbered files in a directory. On Linux, the files are opened with {@code O_DSYNC}, so
+ * each write is durable without waiting for metadata such as timestamps. Elsewhere, each write is followed by a sync.
+ * Thread interrupts do not affect these writes (HAZARDS D3).
  */
 public final class FileWalSegments implements WalSegments {
     /** The file name suffix of a segment file that is still being allocated. */
@@ -55,22 +55,25 @@ public final class FileWalSegments implements WalSegments {
         if (!Files.exists(path)) {
             preallocate(path);
         }
-        RandomAccessFile file = new RandomAccessFile(path.toFile(), "rwd");
+        RandomAccessFile file = PlatformFiles.open(path, PlatformFiles.IS_DSYNC_DURABLE ? "rwd" : "rw");
         if (file.length() < segmentBytes) {
             file.setLength(segmentBytes);
         }
         files.add(file);
+        if (!PlatformFiles.IS_DSYNC_DURABLE) {
+            PlatformFiles.sync(file, path); // The previous process may have been killed between a write and its sync.
+        }
     }
 
     private void preallocate(Path path) throws IOException {
         Path tempPath = dir.resolve(path.getFileName() + TEMP_SUFFIX);
-        try (RandomAccessFile file = new RandomAccessFile(tempPath.toFile(), "rw")) {
+        try (RandomAccessFile file = PlatformFiles.open(tempPath, "rw")) {
             file.setLength(0);
             byte[] zeros = new byte[1 << 20];
             for (int remaining = segmentBytes; remaining > 0; remaining -= zeros.length) {
                 file.write(zeros, 0, Math.min(remaining, zeros.length));
             }
-            faults.interceptIo("allocateJournal", () -> file.getFD().sync());
+            faults.interceptIo("allocateJournal", () -> PlatformFiles.sync(file, tempPath));
         } catch (IOException e) {
             PlatformFiles.delete(tempPath); // The disk may be almost full, so do not leave a partial file behind.
             throw e;
@@ -112,6 +115,9 @@ public final class FileWalSegments implements WalSegments {
             faults.interceptIo("syncJournal", () -> {
                 files.get(fileIndex).seek(offset);
                 files.get(fileIndex).write(batch, 0, length);
+                if (!PlatformFiles.IS_DSYNC_DURABLE) {
+                    PlatformFiles.sync(files.get(fileIndex), segmentFilePath(fileIndex));
+                }
             });
         } catch (IOException e) {
             throw new StorageException("can't write " + segmentFilePath(fileIndex) + ": " + e.getMessage(), e);
@@ -134,10 +140,14 @@ public final class FileWalSegments implements WalSegments {
     }
 
     @Override
-    public void deleteLastFile() {
+    public boolean deleteLastFile() {
         try {
             files.remove(files.size() - 1).close();
-            PlatformFiles.delete(segmentFilePath(files.size()));
+            boolean isDeleted = PlatformFiles.tryDelete(segmentFilePath(files.size()));
+            if (!isDeleted) {
+                openNextFile();
+            }
+            return isDeleted;
         } catch (IOException e) {
             throw new StorageException("can't delete " + segmentFilePath(files.size()) + ": " + e.getMessage(), e);
         }

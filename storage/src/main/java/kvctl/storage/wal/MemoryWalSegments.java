@@ -138,9 +138,10 @@ public final class MemoryWalSegments implements WalSegments {
     }
 
     @Override
-    public void deleteLastFile() {
+    public boolean deleteLastFile() {
         files.remove(files.size() - 1);
         writeHistory.removeIf(write -> write.file == files.size());
+        return true;
     }
 
     @Override

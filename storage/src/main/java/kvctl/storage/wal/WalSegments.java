@@ -38,8 +38,8 @@ public interface WalSegments extends AutoCloseable {
      */
     int addFile();
 
-    /** Deletes the segment file with the highest number. */
-    void deleteLastFile();
+    /** Deletes the file with the highest number, or keeps it and returns false if another program has it open. */
+    boolean deleteLastFile();
 
     /** Deletes all segment files permanently. */
     void deleteAllFiles();

@@ -478,8 +478,8 @@ public final class WriteAheadLog {
             releasedFiles.add(segments.pollFirstEntry().getValue());
         }
         long maxFreeFiles = files.hasAmpleDiskSpace() ? 1 + expectedSegments : 1;
-        while (freeFiles.size() > maxFreeFiles && freeFiles.remove(files.fileCount() - 1)) {
-            files.deleteLastFile();
+        while (freeFiles.size() > maxFreeFiles && freeFiles.contains(files.fileCount() - 1) && files.deleteLastFile()) {
+            freeFiles.remove(files.fileCount());
         }
     }
 

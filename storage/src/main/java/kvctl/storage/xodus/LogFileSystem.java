@@ -12,11 +12,11 @@ import kvctl.platform.PlatformFiles;
 class LogFileSystem {
     /** Opens a file for reading and writing, and creates it if necessary. */
     RandomAccessFile open(Path file) throws IOException {
-        return new RandomAccessFile(file.toFile(), "rw");
+        return PlatformFiles.open(file, "rw");
     }
 
-    void sync(RandomAccessFile file) throws IOException {
-        file.getFD().sync();
+    void sync(RandomAccessFile file, Path path) throws IOException {
+        PlatformFiles.sync(file, path);
     }
 
     void syncDirectory(Path dir) throws IOException {
@@ -25,5 +25,10 @@ class LogFileSystem {
 
     void deleteIfExists(Path file) throws IOException {
         PlatformFiles.delete(file);
+    }
+
+    /** Deletes a file if it exists, or returns false if another program has it open. */
+    boolean tryDelete(Path file) throws IOException {
+        return PlatformFiles.tryDelete(file);
     }
 }

@@ -10,6 +10,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.NavigableSet;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
@@ -68,6 +70,10 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
     private final CRC32C cachePageCrc = new CRC32C();
 
     private final AtomicLong removedBytes = new AtomicLong();
+
+    /** The start addresses of removed files that could not be deleted yet, because another program had them open. */
+    private final NavigableSet<Long> undeletedFiles = new ConcurrentSkipListSet<>();
+
     private int unsyncedBytes;
     private boolean hasCorruptTail;
 
@@ -151,6 +157,7 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
         DurableLogEnd end = new DurableLogEnd(dir);
         hasCorruptTail = end.hasCorruptTail();
         end.unsyncedFile().ifPresent(address -> removeBlock(address, RemoveBlockType.Delete));
+        retryDeletions(0);
         ChecksumTrailer found = end.trailer();
         if (found != null) {
             reader.setTrailer(end.fileAddress(), found);
@@ -178,7 +185,7 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
                 if (!hasCorruptTail) {
                     last.writeCurrentVersion(logFile);
                 }
-                fileSystem.sync(logFile);
+                fileSystem.sync(logFile, logFilePath(address));
             }
         });
     }
@@ -224,7 +231,7 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
 
     private List<Long> listFileStartAddresses(long from) {
         return listFileStartAddresses(dir).stream()
-                .filter(address -> address >= from)
+                .filter(address -> address >= from && !undeletedFiles.contains(address))
                 .toList();
     }
 
@@ -270,7 +277,7 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
         unsyncedBytes += len;
         if (unsyncedBytes > MAX_UNSYNCED_BYTES) {
             unsyncedBytes = 0;
-            runIoRecordingFailure("writeBack", () -> fileSystem.sync(file));
+            runIoRecordingFailure("writeBack", () -> fileSystem.sync(file, logFilePath(block.getAddress())));
         }
         return block;
     }
@@ -302,12 +309,13 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
 
     @Override
     protected void syncImpl() {
+        retryDeletions(Long.MAX_VALUE);
         long end = endAddress;
         runIoRecordingFailure(
                 "trailer",
                 () -> trailer.writeNextVersion(
                         trailerFile, (int) (end - block.getAddress()), (int) pageCrc.getValue()));
-        runIoRecordingFailure("sync", () -> fileSystem.sync(file));
+        runIoRecordingFailure("sync", () -> fileSystem.sync(file, logFilePath(block.getAddress())));
         unsyncedBytes = 0;
     }
 
@@ -318,6 +326,7 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
 
     @Override
     protected Block openOrCreateBlockImpl(long address, long length) {
+        retryDeletions(address);
         block = new LogFileBlock(address);
         runIoRecordingFailure("open", () -> {
             file = fileSystem.open(logFilePath(address));
@@ -363,22 +372,42 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
         reader.closeFile(blockAddress);
         runIoRecordingFailure("remove", () -> {
             removedBytes.addAndGet(logFilePath(blockAddress).toFile().length());
-            fileSystem.deleteIfExists(logFilePath(blockAddress));
+            undeletedFiles.add(blockAddress);
+            deleteRemovedFiles(Long.MAX_VALUE);
             reader.forgetTrailer(blockAddress);
             cachePages.removeFile(blockAddress);
         });
     }
 
+    private void retryDeletions(long requiredFrom) {
+        if (!undeletedFiles.isEmpty()) {
+            runIoRecordingFailure("remove", () -> deleteRemovedFiles(requiredFrom));
+        }
+    }
+
+    /** Deletes the removed files. An obsolete file may stay, but one at or after {@code requiredFrom} would extend the log. */
+    private void deleteRemovedFiles(long requiredFrom) throws IOException {
+        for (long address : undeletedFiles.descendingSet()) {
+            if (address >= requiredFrom) {
+                fileSystem.deleteIfExists(logFilePath(address));
+            } else if (!fileSystem.tryDelete(logFilePath(address))) {
+                continue;
+            }
+            undeletedFiles.remove(address);
+        }
+    }
+
     @Override
     public void truncateBlock(long blockAddress, long length) {
         reader.closeFile(blockAddress);
+        retryDeletions(blockAddress);
         syncDirectory(); // Sync the directory, so that deleted later log files do not reappear after a crash.
         runIoRecordingFailure("truncate", () -> {
             try (RandomAccessFile logFile = fileSystem.open(logFilePath(blockAddress))) {
                 byte[] tail = readPartialPage(logFile, length);
                 reader.checksumTrailerOf(blockAddress)
                         .writeNextVersion(logFile, (int) length, ChecksumTrailer.computeChecksum(tail, 0, tail.length));
-                fileSystem.sync(logFile);
+                fileSystem.sync(logFile, logFilePath(blockAddress));
                 cachePages.removeFile(blockAddress);
                 cachePages.recordVerified(blockAddress, length - tail.length, tail);
             }

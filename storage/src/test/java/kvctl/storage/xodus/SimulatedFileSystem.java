@@ -55,6 +55,7 @@ final class SimulatedFileSystem extends LogFileSystem {
     private @Nullable Fault scheduledFault;
     private @Nullable Fault injectedFault;
     private int remainingCalls;
+    private int deletionAttempts;
     private int callsAfterFault;
     private long writtenBytes;
 
@@ -135,7 +136,7 @@ final class SimulatedFileSystem extends LogFileSystem {
     }
 
     @Override
-    void sync(RandomAccessFile file) throws IOException {
+    void sync(RandomAccessFile file, Path path) throws IOException {
         Inode inode = ((TrackedFile) file).inode;
         boolean hasNewTrailer = inode.dirtySectors.length() > DATA_SECTORS;
         boolean fails = injectsFault(hasNewTrailer ? Operation.SYNC : Operation.WRITE_BACK);
@@ -160,6 +161,16 @@ final class SimulatedFileSystem extends LogFileSystem {
         throwIf(injectsFault(Operation.DELETE));
         entries.remove(file);
         super.deleteIfExists(file);
+    }
+
+    /** Refuses some deletions, as Windows does while a virus scanner has the file open. */
+    @Override
+    boolean tryDelete(Path file) throws IOException {
+        if (++deletionAttempts % 3 != 0) {
+            return false;
+        }
+        deleteIfExists(file);
+        return true;
     }
 
     private boolean injectsFault(Operation operation) throws IOException {
