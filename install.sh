@@ -22,7 +22,7 @@ usage: ./install.sh [--prefix DIR] [--library] [--test [--long]] [--help]
              processes, in about five minutes; does not install kvctl.
   --long     with --test: runs the static checks and all tests that CI runs, and
              first installs tmux, zsh, Chromium, Python, Redis, iproute2, Node.js
-             and npm if they are missing.
+             and npm if they are missing, and Wine with a Windows JDK if it can.
 END
 }
 
@@ -104,6 +104,19 @@ find_jdk() {
   export JAVA_HOME
 }
 
+# Sets $become_root, and fails if there is no way to run a command as root.
+find_root_command() {
+  if [ "$(id -u)" -eq 0 ]; then
+    become_root=
+  elif ! have sudo; then
+    return 1
+  elif [ -t 0 ]; then
+    become_root=sudo
+  else
+    become_root='sudo -n' # There is no terminal for a password prompt.
+  fi
+}
+
 # Runs a command as root, and prints the last lines of its output only if it fails.
 run_as_root() {
   log=$(mktemp)
@@ -169,15 +182,7 @@ if [ -n "$missing" ]; then
     [ $long = no ] || command="$command tmux python3 redis node coreutils; brew install --cask chromium"
     fail "missing: $missing; install them with: $command"
   fi
-  if [ "$(id -u)" -eq 0 ]; then
-    become_root=
-  elif ! have sudo; then
-    fail "missing: $missing; run this as root, or install them yourself"
-  elif [ -t 0 ]; then
-    become_root=sudo
-  else
-    become_root='sudo -n' # There is no terminal for a password prompt.
-  fi
+  find_root_command || fail "missing: $missing; run this as root, or install them yourself"
   info "installing: $missing"
   if have apt-get; then
     apt_install
@@ -226,7 +231,14 @@ run_tests() {
   exit 0
 }
 
+install_wine() {
+  [ "$(uname -sm)" = 'Linux x86_64' ] && .ci/fetch-windows-jdk || return 1
+  missing='wine wine64'
+  have wine || { have apt-get && find_root_command && apt_install; }
+}
+
 if [ $long = yes ]; then
+  install_wine || info "skipping the tests under Wine, which need x86-64 Linux, Wine and micromamba"
   .ci/check-js
   run_tests -Dwhole -Dkvctl.rounds=long
 elif [ "$mode" = test ]; then

@@ -35,6 +35,10 @@
       <artifactId>jline</artifactId>
     </dependency>
     <dependency>
+      <groupId>net.java.dev.jna</groupId>
+      <artifactId>jna</artifactId>
+    </dependency>
+    <dependency>
       <groupId>org.hdrhistogram</groupId>
       <artifactId>HdrHistogram</artifactId>
     </dependency>
@@ -85,6 +89,11 @@
     <dependency>
       <groupId>io.kubernetes</groupId>
       <artifactId>client-java-api</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.google.jimfs</groupId>
+      <artifactId>jimfs</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -180,6 +189,14 @@
                     <exclude>org/jline/builtins/ssh/**</exclude>
                     <exclude>org/jline/builtins/telnet/**</exclude>
                   </excludes>
+                </filter>
+                <filter>
+                  <!-- JNA is loaded only on 64-bit Windows. -->
+                  <artifact>net.java.dev.jna:jna</artifact>
+                  <includes>
+                    <include>com/sun/jna/**/*.class</include>
+                    <include>com/sun/jna/win32-*64/**</include>
+                  </includes>
                 </filter>
                 <filter>
                   <!-- kvctl uses only basic HTTP/1.1. -->
@@ -292,6 +309,7 @@
                   <arg file="${project.build.directory}/kvctl.jar"/>
                   <arg file="${project.build.directory}/kvctl"/>
                 </exec>
+                <copy file="${project.basedir}/src/main/launcher/kvctl.cmd" todir="${project.build.directory}"/>
               </target>
             </configuration>
           </execution>

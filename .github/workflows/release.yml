@@ -18,6 +18,7 @@ jobs:
           sudo chown -R "$USER" .
           mkdir -p target/release
           cp cli/target/kvctl cli/target/raft.html protocol/target/protocol-*.jar cli/testkit/target/testkit-*.jar target/release
+          cp cli/target/kvctl.jar cli/target/kvctl.cmd target/release
           cp pom.xml target/release/kvctl-parent.pom
           cp protocol/pom.xml target/release/protocol.pom
           cp cli/testkit/pom.xml target/release/testkit.pom

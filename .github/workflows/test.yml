@@ -61,3 +61,20 @@ jobs:
           kvctl kill leader-of:city
           test "$(kvctl get city)" = Delhi
           kvctl cluster down --purge --yes
+
+  windows:
+    runs-on: windows-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 17
+          cache: maven
+      - name: Run a session on real nodes
+        run: >-
+          mvn -B verify -pl cli -am "-Dkvctl.rounds=full" "-Dtest=None" "-Dit.test=PortableSessionIT"
+          "-Dsurefire.failIfNoSpecifiedTests=false" "-Dfailsafe.failIfNoSpecifiedTests=false"
+      - name: Run the storage tests
+        run: mvn -B -Dquick test -pl storage -am "-Dtest=kvctl/storage/**/*Test" "-Dsurefire.failIfNoSpecifiedTests=false"

@@ -227,4 +227,22 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <!-- Maven also evaluates this profile in an application's build. JNA's native code rules out relocating it. -->
+      <id>windows</id>
+      <activation>
+        <os>
+          <family>windows</family>
+        </os>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>net.java.dev.jna</groupId>
+          <artifactId>jna</artifactId>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

@@ -10,9 +10,10 @@ from __future__ import annotations
 
 import json
 import os
+import queue
 import random
-import select
 import sys
+import threading
 import time
 from typing import Any, Dict
 
@@ -253,16 +254,28 @@ class Raft:
         self.outbox.clear()
 
     def run(self) -> None:
+        chunks: queue.Queue[bytes] = queue.Queue(16)
+        threading.Thread(target=read_input, args=(chunks,), daemon=True).start()
         unread = b""
         while True:
-            if select.select([0], [], [], max(0, self.deadline - time.monotonic()) if self.name else None)[0]:
-                chunk = os.read(0, 1 << 20)
-                if not chunk:
-                    return
-                unread += chunk
+            try:
+                chunk = chunks.get(timeout=max(0, self.deadline - time.monotonic()) if self.name else None)
+                while chunk:  # Messages that arrived together share one sync.
+                    unread += chunk
+                    chunk = chunks.get_nowait()
+                return
+            except queue.Empty:
+                pass
             *lines, unread = unread.split(b"\n")
             if lines or self.name:
                 self.step([json.loads(line) for line in lines])
+
+
+def read_input(chunks: queue.Queue[bytes]) -> None:
+    """Runs on its own thread, because Windows cannot wait for standard input with a timeout."""
+    for chunk in iter(lambda: os.read(0, 1 << 20), b""):
+        chunks.put(chunk)
+    chunks.put(b"")
 
 
 if __name__ == "__main__":

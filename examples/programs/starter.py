@@ -11,8 +11,9 @@ from __future__ import annotations
 
 import json
 import os
-import select
+import queue
 import sys
+import threading
 import time
 from typing import Any, Dict
 
@@ -85,11 +86,16 @@ class Node:
 
     def run(self) -> None:
         """Runs the event loop until the input ends. All handlers run on this thread, so they need no locks."""
+        chunks: queue.Queue[bytes] = queue.Queue(16)
+        threading.Thread(target=read_input, args=(chunks,), daemon=True).start()
         unread = b""
         next_tick = time.monotonic()
         while True:
-            if select.select([0], [], [], max(0, next_tick - time.monotonic()))[0]:
-                chunk = os.read(0, 1 << 16)  # sys.stdin would buffer lines that select cannot see.
+            try:
+                chunk = chunks.get(timeout=max(0, next_tick - time.monotonic()))
+            except queue.Empty:
+                pass
+            else:
                 if not chunk:
                     return
                 *lines, unread = (unread + chunk).split(b"\n")
@@ -99,6 +105,13 @@ class Node:
                 next_tick = time.monotonic() + TICK_S
                 if self.name:
                     self.on_tick()
+
+
+def read_input(chunks: queue.Queue[bytes]) -> None:
+    """Runs on its own thread, because Windows cannot wait for standard input with a timeout."""
+    for chunk in iter(lambda: os.read(0, 1 << 20), b""):
+        chunks.put(chunk)
+    chunks.put(b"")
 
 
 if __name__ == "__main__":

@@ -27,11 +27,17 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import kvctl.cluster.local.ProcessRef;
 import kvctl.protocol.Txn;
 
 /**
@@ -566,6 +572,38 @@ final class LayeringTest {
             .should()
             .callMethod("kvctl.client.KvClient$Builder", "logging", "boolean")
             .because("the client's log messages would appear on the standard error of commands and of users' tests");
+
+    /** Reads the class files, because ArchUnit does not see string constants. */
+    @ArchTest
+    static void onlyPlatformClassesKnowTheOperatingSystem(JavaClasses all) throws IOException {
+        // IS_REUSED_FUNCTION is released API, and the grader's script for users begins with #!/bin/sh.
+        Pattern forbidden = Pattern.compile("/proc\\b|(?<!#!)/bin/sh|PosixFile|os\\.name|com/sun/jna");
+        List<String> violations = new ArrayList<>();
+        for (JavaClass each : all.that(not(resideInAnyPackage("kvctl.platform", "kvctl.cluster.platform")))) {
+            try (InputStream in =
+                    each.getSource().orElseThrow().getUri().toURL().openStream()) {
+                String constants = new String(in.readAllBytes(), StandardCharsets.ISO_8859_1)
+                        .replace(ProcessRef.IS_REUSED_FUNCTION, "");
+                forbidden
+                        .matcher(constants)
+                        .results()
+                        .forEach(use -> violations.add(each.getName() + ": " + use.group()));
+            }
+        }
+        assertThat(violations).isEmpty();
+    }
+
+    @ArchTest
+    static final ArchRule filesAreRenamedAndSyncedPortably = noClasses()
+            .that()
+            .resideOutsideOfPackage("kvctl.platform")
+            .should()
+            .accessTargetWhere(DescribedPredicate.describe(
+                    "a file is renamed or synced",
+                    access -> access.getTarget()
+                            .getFullName()
+                            .matches("java\\..*\\.(Files\\.move|File\\.renameTo|FileDescriptor\\.sync)\\(.*")))
+            .because("Windows needs retries, and macOS needs a flush of the drive");
 
     @ArchTest
     static final ArchRule topLevelPackagesHaveNoCycles = slices().matching("kvctl.(*)..")

@@ -26,8 +26,9 @@ public final class Main {
 
     public static void main(String[] args) {
         Locale.setDefault(Locale.ROOT); // Other programs parse the output, so it must not depend on the locale.
-        if (OperatingSystem.CURRENT == OperatingSystem.WINDOWS) {
-            System.err.println("kvctl runs on Linux and macOS; on Windows run it in WSL 2.");
+        if (OperatingSystem.CURRENT == OperatingSystem.WINDOWS
+                && !System.getProperty("os.arch").contains("64")) {
+            System.err.println("On Windows, kvctl needs a 64-bit Java.");
             Runtime.getRuntime().halt(ExitCode.CONFIG.code());
         }
         JvmDnsCache.shortenBeforeFirstLookup();
@@ -70,6 +71,8 @@ public final class Main {
         if (console.ownsProcessStreams() && !isNodeRun) {
             SignalDispatcher.install(shell);
             console.setIn(new CancellableInputStream(shell, console.in()));
+        } else if (console.ownsProcessStreams()) {
+            Platform.CURRENT.acceptTerminationRequests();
         }
         if (args.length > 0 && args[0].equals(CompletionRequestHandler.COMMAND)) {
             return new CompletionRequestHandler(shell).handle(List.of(args).subList(1, args.length));

@@ -1,13 +1,16 @@
 package kvctl.e2e;
 
+import java.util.stream.Stream;
 import kvctl.cluster.local.ProcessRef;
+import org.junit.platform.engine.DiscoverySelector;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
+import org.junit.platform.launcher.TagFilter;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
 import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
 import org.junit.platform.launcher.listeners.TestExecutionSummary;
 
-/** A test program that runs the JUnit test class named by its argument, and prints the failures and a summary. */
+/** A test program that runs the named JUnit test classes or packages, and prints the failures and a summary. */
 final class JUnitLauncherProgram {
     private JUnitLauncherProgram() {}
 
@@ -16,7 +19,12 @@ final class JUnitLauncherProgram {
         LauncherFactory.create()
                 .execute(
                         LauncherDiscoveryRequestBuilder.request()
-                                .selectors(DiscoverySelectors.selectClass(args[0]))
+                                .selectors(Stream.of(args)
+                                        .<DiscoverySelector>map(name -> name.matches(".*[A-Z].*")
+                                                ? DiscoverySelectors.selectClass(name)
+                                                : DiscoverySelectors.selectPackage(name))
+                                        .toList())
+                                .filters(TagFilter.excludeTags(System.getProperty("excludedTags", "none")))
                                 .build(),
                         listener);
         TestExecutionSummary summary = listener.getSummary();
@@ -27,6 +35,7 @@ final class JUnitLauncherProgram {
         // The shutdown hook of a cluster would hide a leak, so check for one before the JVM exits.
         if (ProcessHandle.current()
                 .children()
+                .filter(child -> !child.info().command().orElse("").endsWith("conhost.exe"))
                 .flatMap(child -> ProcessRef.of(child.pid()).stream())
                 .anyMatch(child -> child.life() != ProcessRef.Life.GONE)) {
             throw new AssertionError("Node processes are still running after the tests.");

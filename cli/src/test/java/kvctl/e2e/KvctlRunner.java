@@ -260,7 +260,7 @@ public final class KvctlRunner {
         Path out = home.resolve("run-" + runCount + ".out");
         Path err = home.resolve("run-" + runCount + ".err");
         ProcessBuilder builder = new ProcessBuilder(command)
-                .redirectInput(Path.of("/dev/null").toFile())
+                .redirectInput(ProcessBuilder.Redirect.DISCARD.file())
                 .redirectOutput(out.toFile())
                 .redirectError(err.toFile());
         configureEnvironment(builder.environment());
@@ -369,7 +369,7 @@ public final class KvctlRunner {
      * Returns the first of {@code count} consecutive free ports below the ephemeral port range. Parallel test JVMs use
      * disjoint ranges, so that a node's port is not taken while the node is down.
      */
-    private static int findFreePortRange(int count) throws IOException {
+    static int findFreePortRange(int count) throws IOException {
         int range = 10_000 + (FORK_NUMBER - 1) % MAX_FORKS * PORTS_PER_FORK;
         while (true) {
             int base = ThreadLocalRandom.current().nextInt(range, range + PORTS_PER_FORK - count);

@@ -10,6 +10,7 @@ import kvctl.cluster.Cluster;
 import kvctl.cluster.LocalCluster;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProcessRef.Life;
+import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.text.UserException;
 
 /**
@@ -63,7 +64,9 @@ final class NodeLifecycleTestProgram {
     private static List<ProcessRef> findNodeProcesses() {
         return ProcessHandle.current()
                 .children()
-                .filter(child -> child.info().command().orElse("").endsWith("/java"))
+                .filter(child -> ProcessRef.commandLine(child.pid())
+                        .flatMap(DiscoveredNodeProcess::parseDataDirArgument)
+                        .isPresent())
                 .flatMap(child -> ProcessRef.of(child.pid()).stream())
                 .toList();
     }

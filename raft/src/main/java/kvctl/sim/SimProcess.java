@@ -48,6 +48,7 @@ public abstract class SimProcess {
 
     private boolean clockWasSetBack;
     private double clockRate = 1;
+    private long clockResolutionUs = 1;
     private long clockOffsetMs;
 
     /**
@@ -113,6 +114,11 @@ public abstract class SimProcess {
         clockWasSetBack |= nowMs() < beforeMs;
     }
 
+    /** Makes the clock advance, and timers fire, only in steps of the given length. */
+    public final void setClockResolution(long us) {
+        clockResolutionUs = us;
+    }
+
     /** Moves the process's clock forward and wakes the event loop, so that expired timers fire. */
     public final void advanceClock(long ms) {
         clockOffsetMs += ms;
@@ -128,11 +134,14 @@ public abstract class SimProcess {
     }
 
     public final long nowMs() {
-        return clockOffsetMs + (long) (simulation.nowUs() * clockRate / 1000);
+        return clockOffsetMs
+                + (long) ((simulation.nowUs() - simulation.nowUs() % clockResolutionUs) * clockRate / 1000);
     }
 
     private long toVirtualTimeUs(long ms) {
-        return (long) StrictMath.ceil((ms - clockOffsetMs) * 1000 / clockRate);
+        long exactUs = (long) StrictMath.ceil((ms - clockOffsetMs) * 1000 / clockRate);
+        // A deadline that is never reached must not overflow.
+        return Math.max(exactUs, exactUs + Math.floorMod(-exactUs, clockResolutionUs));
     }
 
     // --- lifecycle ---

@@ -89,7 +89,7 @@ public record Checkpoint(ClusterDir cluster, String name) {
     }
 
     Path directory() {
-        return cluster.root().resolve(CHECKPOINTS_DIR).resolve(name);
+        return ClusterDir.resolveName(cluster.root().resolve(CHECKPOINTS_DIR), name);
     }
 
     static Path manifestFile(Path directory) {

@@ -185,8 +185,8 @@ public final class CheckpointStagingDir implements AutoCloseable {
                 return;
             }
             checkFreeSpace(attributes.size());
-            boolean isMtimeReliable =
-                    attributes.lastModifiedTime().toMillis() < System.currentTimeMillis() - MIN_MTIME_AGE_MS;
+            boolean isMtimeReliable = !PlatformFiles.DEFERS_MODIFICATION_TIMES
+                    && attributes.lastModifiedTime().toMillis() < System.currentTimeMillis() - MIN_MTIME_AGE_MS;
             bytesByFile.put(to, copyContent(in, to, writeZeros));
             Files.setLastModifiedTime(to, isMtimeReliable ? attributes.lastModifiedTime() : FileTime.fromMillis(0));
         } catch (NoSuchFileException e) {

@@ -75,7 +75,31 @@ public record ClusterDir(Path root) {
                     "'" + name + "' is not a valid name for a cluster.",
                     "use 1 to 63 of A-Z a-z 0-9 . _ - and begin with a letter or a digit");
         }
-        return new ClusterDir(clustersDir(home).resolve(name));
+        return new ClusterDir(resolveName(clustersDir(home), name));
+    }
+
+    /**
+     * Returns the directory for a name that the user chose.
+     *
+     * @throws UserException if the file system would take the name for a device or for another name
+     */
+    static Path resolveName(Path parent, String name) {
+        if (PlatformFiles.isReservedName(parent, name)) {
+            throw UserException.usage(
+                    "Windows does not allow '" + name + "' as the name of a directory.", "choose another name");
+        }
+        Path path = parent.resolve(name);
+        try {
+            String actual = path.toRealPath().getFileName().toString();
+            if (!actual.equals(name) && actual.equalsIgnoreCase(name) && !Files.isSymbolicLink(path)) {
+                throw UserException.usage(
+                        "This file system can't tell '" + name + "' from the existing '" + actual + "'.",
+                        "write " + actual + ", or choose another name");
+            }
+        } catch (IOException e) {
+            // The directory does not exist yet.
+        }
+        return path;
     }
 
     /** Returns every directory in HOME/clusters, sorted by name, including those that do not contain a cluster. */
@@ -250,7 +274,15 @@ public record ClusterDir(Path root) {
     public void delete() throws IOException {
         // Delete the endpoints file first, so that files left behind by a crash are not mistaken for a cluster.
         MirroredFile.delete(endpointsFile());
-        deleteTree(root);
+        if (Files.isDirectory(root, LinkOption.NOFOLLOW_LINKS)) {
+            try (Stream<Path> entries = Files.list(root)) {
+                for (Path entry : entries.toList()) {
+                    deleteTree(entry);
+                }
+            }
+        }
+        // On Windows, a deleted lock file may keep its name until it is closed. ClusterLock then deletes the directory.
+        PlatformFiles.tryDelete(root);
     }
 
     /** Deletes a node's run file, data and logs. The node must not be running. */
@@ -375,6 +407,8 @@ public record ClusterDir(Path root) {
     }
 
     public Path runFile(String node) {
+        nodeDir(node); // Validates the name.
+
         return root.resolve("run").resolve(node + ".properties");
     }
 
@@ -391,7 +425,7 @@ public record ClusterDir(Path root) {
     }
 
     Path nodeDir(String node) {
-        return root.resolve("nodes").resolve(node);
+        return resolveName(root.resolve("nodes"), node);
     }
 
     public Path tokensDir() {

@@ -6,6 +6,7 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import kvctl.platform.OperatingSystem;
 import org.jspecify.annotations.Nullable;
 
 /** Locates and creates the directory in which kvctl stores its state on this machine. */
@@ -23,14 +24,16 @@ public final class KvctlHome {
 
     /**
      * Returns kvctl's state directory: {@code $KVCTL_HOME} if set, otherwise {@code $XDG_STATE_HOME/kvctl}, otherwise
-     * {@code ~/.local/state/kvctl}. The directory may not exist.
+     * {@code ~/.local/state/kvctl}. On Windows, {@code %LOCALAPPDATA%} replaces {@code $XDG_STATE_HOME}.
+     * The directory may not exist.
      */
     public static Path locate(Map<String, String> env) {
         String home = env.getOrDefault("KVCTL_HOME", "");
         if (!home.isEmpty()) {
             return Path.of(home).toAbsolutePath();
         }
-        String state = env.getOrDefault("XDG_STATE_HOME", "");
+        String state = env.getOrDefault(
+                OperatingSystem.CURRENT == OperatingSystem.WINDOWS ? "LOCALAPPDATA" : "XDG_STATE_HOME", "");
         return state.isEmpty()
                 ? userHome(env).resolve(Path.of(".local", "state", "kvctl"))
                 : Path.of(state).toAbsolutePath().resolve("kvctl");

@@ -1,8 +1,12 @@
 package kvctl.cluster.platform;
 
+import java.io.FileDescriptor;
+import java.io.FileInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.util.List;
 import java.util.Optional;
+import kvctl.platform.OperatingSystem;
 import kvctl.platform.ProcFileSystem;
 
 /**
@@ -10,7 +14,9 @@ import kvctl.platform.ProcFileSystem;
  * has those on files. Implementations are thread-safe.
  */
 public interface Platform {
-    Platform CURRENT = ProcFileSystem.IS_AVAILABLE ? new LinuxPlatform() : new PosixPlatform();
+    Platform CURRENT = OperatingSystem.CURRENT == OperatingSystem.WINDOWS
+            ? new WindowsPlatform()
+            : ProcFileSystem.IS_AVAILABLE ? new LinuxPlatform() : new PosixPlatform();
 
     /** How far a child process is shielded from its parent's terminal. */
     enum Isolation {
@@ -40,6 +46,12 @@ public interface Platform {
 
     /** Returns the host name without {@code InetAddress}, whose DNS lookup can take seconds. */
     String readHostName();
+
+    /** Returns the time of the last boot in milliseconds since the epoch, or 0 if it is unknown. */
+    long readBootTimeMs();
+
+    /** Makes this JVM run its shutdown hooks when another process calls {@link #terminate}. */
+    default void acceptTerminationRequests() {}
 
     /** Requests a graceful shutdown. A process that does not handle the request is killed. */
     void terminate(ProcessHandle process);
@@ -89,4 +101,17 @@ public interface Platform {
 
     /** Returns whether standard output is a pipe or socket, whose reader may exit early, or true if that is unknown. */
     boolean isStdoutPipe();
+
+    /** Makes the terminal accept UTF-8 and escape sequences, and returns its width, or 0 if that is unknown. */
+    default int openConsole() {
+        return 0;
+    }
+
+    /** Undoes {@link #openConsole}. */
+    default void closeConsole() {}
+
+    /** Returns standard input, in which typed text is UTF-8. */
+    default InputStream openStdin() {
+        return new FileInputStream(FileDescriptor.in);
+    }
 }

@@ -28,12 +28,8 @@ final class PosixCommandLine {
     private PosixCommandLine() {}
 
     static List<String> prepare(List<String> command) {
-        Charset charset = Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8"));
-        if (!command.stream().allMatch(arg -> charset.newEncoder().canEncode(arg))) {
-            throw UserException.usage(
-                    "An argument of the command is not valid " + charset + ", so kvctl can't pass it on.",
-                    "put the command into a script, and run that");
-        }
+        List<String> encoded =
+                command.stream().map(PosixCommandLine::toProcessCharset).toList();
         command.forEach(PosixCommandLine::rejectDescriptorPath);
         String program = command.get(0);
         File executable = findCandidates(program)
@@ -47,8 +43,24 @@ final class PosixCommandLine {
                     program.contains(" ") ? "to run a line of shell code, write: -- sh -c 'CODE'" : null);
         }
         return shouldUnblockSigquit(program, executable)
-                ? Stream.concat(UNBLOCK_SIGQUIT.stream(), command.stream()).toList()
-                : command;
+                ? Stream.concat(UNBLOCK_SIGQUIT.stream(), encoded.stream()).toList()
+                : encoded;
+    }
+
+    /** Returns the string that the JDK encodes to the bytes of the argument. Java 17 uses {@code file.encoding} for that. */
+    private static String toProcessCharset(String argument) {
+        Charset locale = Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8"));
+        Charset used = Runtime.version().feature() == 17 ? Charset.defaultCharset() : locale;
+        byte[] bytes = argument.getBytes(locale);
+        String converted = new String(bytes, used);
+        boolean isValid = locale.newEncoder().canEncode(argument);
+        if (!isValid || !Arrays.equals(converted.getBytes(used), bytes)) {
+            throw UserException.usage(
+                    "An argument of the command is not valid " + (isValid ? used : locale)
+                            + ", so kvctl can't pass it on.",
+                    "put the command into a script, and run that");
+        }
+        return converted;
     }
 
     /** Rejects the path of an open descriptor, because Java closes all but the standard streams in a child process. */

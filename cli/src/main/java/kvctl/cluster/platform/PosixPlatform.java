@@ -76,6 +76,11 @@ public class PosixPlatform implements Platform {
         }
     }
 
+    @Override
+    public long readBootTimeMs() {
+        return ProcessHandle.of(1).map(init -> ProcessId.of(init).startMs()).orElse(0L);
+    }
+
     private static String readOutput(String... command) throws IOException {
         try (InputStream output = new ProcessBuilder(command).start().getInputStream()) {
             return new String(output.readAllBytes(), StandardCharsets.UTF_8).strip();

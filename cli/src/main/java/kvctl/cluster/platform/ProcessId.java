@@ -1,7 +1,10 @@
 package kvctl.cluster.platform;
 
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
+import kvctl.platform.OperatingSystem;
 import kvctl.platform.ProcFileSystem;
 
 /**
@@ -13,7 +16,7 @@ import kvctl.platform.ProcFileSystem;
 public record ProcessId(long pid, long startMs, String startId) {
     /**
      * The tolerance for comparing start times. Linux rounds the boot time to seconds, so two readings for the same
-     * process may differ by about a second.
+     * process may differ by about a second. Windows gets none, because it is exact and reuses pids at once.
      */
     private static final long START_TOLERANCE_MS = 1_500;
 
@@ -34,7 +37,8 @@ public record ProcessId(long pid, long startMs, String startId) {
             return State.GONE;
         }
         boolean isSameProcess = startId.isEmpty() || !ProcFileSystem.IS_AVAILABLE
-                ? Math.abs(readStartTimeMs(handle.get()) - startMs) <= START_TOLERANCE_MS
+                ? Math.abs(readStartTimeMs(handle.get()) - startMs)
+                        <= (OperatingSystem.CURRENT == OperatingSystem.WINDOWS ? 0 : START_TOLERANCE_MS)
                 : startId.equals(Platform.CURRENT.readStartId(pid));
         return isSameProcess ? Platform.CURRENT.readState(pid) : State.GONE;
     }
@@ -42,7 +46,17 @@ public record ProcessId(long pid, long startMs, String startId) {
     /** Returns false only if the machine is known to have rebooted since the process started. */
     public boolean isFromCurrentBoot() {
         String ownStartId = Platform.CURRENT.readStartId(ProcessHandle.current().pid());
-        return startId.isEmpty() || startId.startsWith(ownStartId.substring(0, ownStartId.indexOf('/') + 1));
+        if (startId.isEmpty() || ownStartId.isEmpty()) {
+            return startMs == 0 || startMs + START_TOLERANCE_MS >= Platform.CURRENT.readBootTimeMs();
+        }
+        return startId.startsWith(ownStartId.substring(0, ownStartId.indexOf('/') + 1));
+    }
+
+    /** Returns the process, followed by its descendants if they are requested, or nothing if it has exited. */
+    List<ProcessHandle> findHandles(boolean withDescendants) {
+        return findHandle().stream()
+                .flatMap(root -> Stream.concat(Stream.of(root), withDescendants ? root.descendants() : Stream.empty()))
+                .toList();
     }
 
     public void terminate() {

@@ -29,6 +29,7 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.StatusProbe;
 import kvctl.node.topology.Topology;
+import kvctl.platform.OperatingSystem;
 import kvctl.platform.PlatformFiles;
 import kvctl.protocol.Hello;
 import kvctl.protocol.NodeStatus;
@@ -44,6 +45,7 @@ import kvctl.protocol.NodeStatus;
  * because a JVM starts more slowly with a mismatched archive than with none.
  */
 public final class CdsArchive {
+    private static final boolean IS_WINDOWS = OperatingSystem.CURRENT == OperatingSystem.WINDOWS;
     private static final long POLL_INTERVAL_MS = 25;
     private static final long NODE_READY_TIMEOUT_MS = 60_000;
     private static final long CHILD_EXIT_TIMEOUT_MS = 120_000;
@@ -82,7 +84,10 @@ public final class CdsArchive {
         Path base = cache.isEmpty() || !Path.of(cache).isAbsolute()
                 ? KvctlHome.userHome(env).resolve(".cache")
                 : Path.of(cache);
-        this.dir = base.resolve("kvctl").resolve(jar.getRoot().relativize(jar));
+        Path root = IS_WINDOWS && env.containsKey("LOCALAPPDATA")
+                ? Path.of(env.get("LOCALAPPDATA"), "kvctl", "cache")
+                : base.resolve("kvctl");
+        this.dir = root.resolve(jar.getRoot().relativize(jar));
     }
 
     public Path nodeArchivePath() {
@@ -90,7 +95,8 @@ public final class CdsArchive {
     }
 
     public Path cliArchivePath() {
-        return archivePath("command");
+        // kvctl.cmd does not know the Java version.
+        return IS_WINDOWS ? dir.resolve("command.jsa") : archivePath("command");
     }
 
     /**
@@ -315,6 +321,7 @@ public final class CdsArchive {
         args.addAll(List.of("-XX:SharedArchiveFile=" + tempArchive, "-jar", jar.toString()));
         try {
             runJvm(temp, args.toArray(String[]::new));
+            tempArchive.toFile().setWritable(true); // Windows could not replace a read-only archive later.
             PlatformFiles.rename(tempArchive, archive);
         } finally {
             PlatformFiles.delete(tempArchive);

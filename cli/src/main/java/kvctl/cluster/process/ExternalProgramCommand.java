@@ -16,6 +16,7 @@ import java.util.regex.Pattern;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.platform.Platform;
 import kvctl.node.topology.Topology;
+import kvctl.platform.OperatingSystem;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +36,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
 
     private static final Pattern SHELL_TOKEN = Pattern.compile("'([^']*)'|\"([^\"]*)\"|(\\S+)");
     private static final Pattern ERROR_LINE = Pattern.compile("(?i)^(?!\\s|note:).*(error|exception|panic|fatal)");
+    private static final boolean IS_WINDOWS = OperatingSystem.CURRENT == OperatingSystem.WINDOWS;
     private static final int DEFAULT_SNAPSHOT_ENTRIES = 1_000;
     private static final int EXIT_NOT_EXECUTABLE = 126;
     private static final int EXIT_NOT_FOUND = 127;
@@ -83,7 +85,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
         return tokenize(topology.program().command()).stream()
                 .limit(2)
                 .filter(token -> {
-                    File file = token.startsWith("/")
+                    File file = new File(token).isAbsolute()
                             ? new File(token)
                             : new File(topology.program().folder(), token);
                     return file.isFile() && file.lastModified() > startMs;
@@ -100,7 +102,9 @@ public record ExternalProgramCommand(String line, String workingDir) {
             String value = placeholder.group(1).isEmpty() ? values.get(placeholder.group(2)) : null;
             char quote = findUnclosedQuote(command.substring(0, placeholder.start()));
             String around = quote == 0 ? "" : String.valueOf(quote);
-            boolean isPlain = value == null || shellQuote(value).equals(value);
+            boolean isPlain = value == null
+                    || (IS_WINDOWS && quote != 0)
+                    || shellQuote(value).equals(value);
             return Matcher.quoteReplacement(
                     value == null ? placeholder.group() : isPlain ? value : around + shellQuote(value) + around);
         });
@@ -112,10 +116,10 @@ public record ExternalProgramCommand(String line, String workingDir) {
         boolean isEscaped = false;
         for (int i = 0; i < text.length(); i++) {
             char c = text.charAt(i);
-            if (!isEscaped && (c == open || open == 0 && (c == '\'' || c == '"'))) {
+            if (!isEscaped && (c == open || open == 0 && ((c == '\'' && !IS_WINDOWS) || c == '"'))) {
                 open = open == 0 ? c : 0;
             }
-            isEscaped = !isEscaped && c == '\\' && open != '\'';
+            isEscaped = !IS_WINDOWS && !isEscaped && c == '\\' && open != '\'';
         }
         return open;
     }
@@ -137,7 +141,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
         if (cause != null) {
             return node + " can't run: " + (cause.contains(HINT_SEPARATOR) ? cause : cause + ".");
         }
-        String outcome = code > SIGNAL_EXIT_BASE
+        String outcome = code > SIGNAL_EXIT_BASE && !IS_WINDOWS
                 ? "was killed by signal " + (code - SIGNAL_EXIT_BASE)
                 : "exited with code " + code;
         List<String> lines = log.stream().filter(each -> !each.isBlank()).toList();
@@ -167,7 +171,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
         try {
             for (String token : tokens.subList(0, Math.min(2, tokens.size()))) {
                 boolean isRunByShell = token.equals(tokens.get(0)) && token.contains("/") || token.endsWith(".sh");
-                if (isRunByShell && readFirstLine(token).endsWith("\r")) {
+                if (isRunByShell && !IS_WINDOWS && readFirstLine(token).endsWith("\r")) {
                     return token + " has Windows line endings." + HINT_SEPARATOR + "perl -pi -e 's/\\r$//' "
                             + shellQuote(token);
                 }

@@ -3,6 +3,7 @@ package kvctl.cluster.process;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.net.SocketException;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -31,12 +32,18 @@ public record ListeningProcess(long pid, String command) {
             socket.setReuseAddress(true);
             socket.bind(address);
             return true;
-        } catch (java.net.BindException e) {
-            if (String.valueOf(e.getMessage()).contains("in use")) {
+        } catch (SocketException e) {
+            if (isPortTaken(e, port)) {
                 return false;
             }
             throw e;
         }
+    }
+
+    /** Windows denies access to the ports that Hyper-V has reserved, whereas other systems deny only privileged ones. */
+    static boolean isPortTaken(SocketException error, int port) {
+        String message = String.valueOf(error.getMessage());
+        return message.contains("in use") || (port >= 1024 && message.matches(".*(denied|forbidden).*"));
     }
 
     public static Optional<ListeningProcess> findByPort(int port) {

@@ -15,6 +15,7 @@ import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.platform.Platform;
 import kvctl.node.topology.Topology;
+import kvctl.platform.OperatingSystem;
 
 /**
  * Launches the node processes of one cluster. It builds their command lines, shields them from terminal signals and
@@ -105,6 +106,9 @@ public final class NodeLauncher {
         List<String> args = new ArrayList<>();
         args.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         args.addAll(node.settings().jvmFlags());
+        if (System.getProperty(OperatingSystem.PROPERTY) != null) {
+            args.add("-D" + OperatingSystem.PROPERTY + "=" + System.getProperty(OperatingSystem.PROPERTY));
+        }
         if (topology.program() != null) {
             args.add(PROGRAM_HOST_HEAP_FLAG);
         }

@@ -22,6 +22,7 @@ import kvctl.cli.Main;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.core.output.Console;
 import kvctl.node.topology.Topology;
+import kvctl.platform.ProcFileSystem;
 import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -198,11 +199,20 @@ class ClusterDirTest {
         late.write(createEndpoints(2, "n1"));
         late.write(Launch.PLAIN);
         String born = ProcessRef.self().born();
-        late.write("n1", new NodeRun(new ProcessRef(999_999_999, 0, born), NodeRun.State.KILLED, 0));
+        late.write(
+                "n1",
+                new NodeRun(new ProcessRef(999_999_999, ProcessRef.self().startMs(), born), NodeRun.State.KILLED, 0));
         assertThat(ClusterDir.current(temp)).contains(late);
-        late.write("n1", new NodeRun(new ProcessRef(999_999_999, 0, "earlier-boot/1"), NodeRun.State.KILLED, 0));
+        late.write(
+                "n1",
+                new NodeRun(
+                        new ProcessRef(999_999_999, 1, ProcFileSystem.IS_AVAILABLE ? "earlier-boot/1" : ""),
+                        NodeRun.State.KILLED,
+                        0));
         assertThat(ClusterDir.current(temp)).contains(early);
-        late.write("n1", new NodeRun(new ProcessRef(999_999_999, 0, born), NodeRun.State.KILLED, 0));
+        late.write(
+                "n1",
+                new NodeRun(new ProcessRef(999_999_999, ProcessRef.self().startMs(), born), NodeRun.State.KILLED, 0));
         late.forgetLaunch();
         assertThat(ClusterDir.current(temp)).contains(early);
     }
@@ -256,7 +266,12 @@ class ClusterDirTest {
         ClusterDir lab = ClusterDir.of(temp, "lab");
         lab.write(new Endpoints("c-1", 16, 2, "", "", List.of(new Endpoints.Node(1, "n1", "127.0.0.1", port))));
         lab.write(Launch.PLAIN);
-        lab.write("n1", new NodeRun(new ProcessRef(999_999_999, 0, "earlier-boot/1"), NodeRun.State.RUNNING, 0));
+        lab.write(
+                "n1",
+                new NodeRun(
+                        new ProcessRef(999_999_999, 1, ProcFileSystem.IS_AVAILABLE ? "earlier-boot/1" : ""),
+                        NodeRun.State.RUNNING,
+                        0));
         assertThat(runCommand("get", "a")).isEqualTo("No cluster 'lab' is running here.\nhint: kvctl cluster up lab\n");
         ClusterDir.of(temp, "old").write(createEndpoints(1, "n1"));
         assertThat(runCommand("get", "a")).endsWith("hint: kvctl cluster up lab; other clusters here: old\n");

@@ -3,13 +3,16 @@ package kvctl.cluster.local;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import kvctl.cluster.local.ProcessRef.Life;
 import kvctl.cluster.process.ListeningProcess;
+import kvctl.platform.ProcFileSystem;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -62,6 +65,7 @@ class ProcessRefTest {
 
     @Test
     void wallClockJumpDoesNotChangeProcessIdentity() throws Exception {
+        assumeTrue(ProcFileSystem.IS_AVAILABLE, "only Linux reports start ticks");
         ProcessRef current = startChild();
         assertThat(new ProcessRef(current.pid(), current.startMs() - 3_600_000, current.born()).life())
                 .isEqualTo(Life.RUNNING);
@@ -95,8 +99,8 @@ class ProcessRefTest {
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             port = socket.getLocalPort();
             assertThat(ListeningProcess.isPortFree("127.0.0.1", port)).isFalse();
-            assertThat(ListeningProcess.findByPort(port).orElseThrow().pid())
-                    .isEqualTo(ProcessHandle.current().pid());
+            assertThat(ListeningProcess.findByPort(port).map(ListeningProcess::pid))
+                    .isEqualTo(Optional.of(ProcessHandle.current().pid()).filter(pid -> ProcFileSystem.IS_AVAILABLE));
         }
         assertThat(ListeningProcess.isPortFree("127.0.0.1", port)).isTrue();
         assertThat(ListeningProcess.findByPort(port)).isEmpty();
@@ -114,6 +118,8 @@ class ProcessRefTest {
 
     private static String withEarlierStartTick(String born) {
         int slash = born.indexOf('/');
-        return born.substring(0, slash + 1) + (Long.parseLong(born.substring(slash + 1)) - 60_000);
+        return born.isEmpty()
+                ? ""
+                : born.substring(0, slash + 1) + (Long.parseLong(born.substring(slash + 1)) - 60_000);
     }
 }

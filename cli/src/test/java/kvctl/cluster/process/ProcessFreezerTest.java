@@ -2,17 +2,17 @@ package kvctl.cluster.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProcessRef.Life;
+import kvctl.platform.ProcFileSystem;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledOnOs;
-import org.junit.jupiter.api.condition.OS;
 
 /** Tests that suspended processes resume when the freezer is closed or its JVM is killed. */
 final class ProcessFreezerTest {
@@ -43,8 +43,8 @@ final class ProcessFreezerTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
     void processThatReusesAPidIsNotSignaled() throws Exception {
+        assumeTrue(ProcFileSystem.IS_AVAILABLE, "only Linux reports start ticks");
         ProcessRef formerOwner = new ProcessRef(ref.pid(), 0, "boot/1");
         ref.pause();
         await().atMost(TIMEOUT).until(ref::isStill);

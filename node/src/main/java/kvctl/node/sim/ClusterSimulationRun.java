@@ -171,6 +171,13 @@ public final class ClusterSimulationRun {
         return outcome.violation() == null ? outcome : runWithTrace(options, REPORT_TRACE_ROWS);
     }
 
+    /** Runs a seed on nodes whose clocks and timers have the given resolution. */
+    static SeedResult runWithClockResolution(long seed, long resolutionUs) {
+        ClusterSimulationRun run = of(RunOptions.of(seed, ClusterSize.RANDOM));
+        run.cluster.servers().forEach(server -> server.setClockResolution(resolutionUs));
+        return run.run(0);
+    }
+
     /** Runs a seed and returns an outcome that includes the last {@code rows} rows of its trace. */
     public static SeedResult runWithTrace(RunOptions options, int rows) {
         return of(options).run(rows);

@@ -14,6 +14,7 @@ import kvctl.sim.SeedRange;
 import kvctl.sim.SeedResult;
 import kvctl.sim.SeedResults;
 import kvctl.storage.common.CodeProbe;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -81,6 +82,17 @@ class ClusterSeedsTest {
                     .contains((Object[]) LastingFault.Kind.values())
                     .contains((Object[]) LastingFault.Onset.values());
         }
+    }
+
+    @Test
+    @Tag("slow")
+    void clusterIsCorrectWithTheTimerResolutionOfWindows() {
+        List<SeedResult> outcomes = LongStream.rangeClosed(1, 30)
+                .mapToObj(seed -> ClusterSimulationRun.runWithClockResolution(seed, 15_625))
+                .toList();
+        assertThat(SeedResults.formatFailures(outcomes)).isEmpty();
+        assertThat(outcomes.get(0).traceHash())
+                .isNotEqualTo(ClusterSimulationRun.run(1).traceHash());
     }
 
     @Test

@@ -2,6 +2,7 @@ package kvctl.cli.command.launch;
 
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
@@ -145,6 +146,9 @@ public final class ClusterLock implements AutoCloseable {
     @Override
     public void close() throws IOException {
         channel.close();
+        if (!Files.exists(file) && !Files.isSymbolicLink(file.getParent())) {
+            file.getParent().toFile().delete(); // Finishes a purge. It fails if the directory is not empty.
+        }
         HELD_FILES.remove(file);
     }
 }

@@ -280,7 +280,12 @@ public final class MetaCommands {
     }
 
     private int runShellCommand(String command) {
-        String commandLine = command.isEmpty() ? shell.console().env().getOrDefault("SHELL", "sh") : command;
+        String commandLine = command.isEmpty()
+                ? shell.console()
+                        .env()
+                        .getOrDefault(
+                                "SHELL", Platform.CURRENT.shell("").command().get(0))
+                : command;
         shell.console().flush();
         try {
             Process process = CallerEnvironment.restore(Platform.CURRENT.shell(commandLine))

@@ -295,6 +295,7 @@ public final class Repl {
             if (historySearch != null) {
                 historySearch.reset();
             }
+            terminal.resume();
             return reader.readLine(shownPrompt);
         } catch (UserInterruptException e) {
             return stopRequested ? null : "";
@@ -419,6 +420,7 @@ public final class Repl {
      * @return the exit code of the command
      */
     private int runAndRecordCommand(CommandReader.ParsedCommand typed, boolean isPrivate) {
+        TerminalSettings.releaseInput(terminal);
         String text = expandAliases(typed.text());
         Tokenizer.TokenizedLine line = Tokenizer.tokenize(text);
         ReplListener listener = shell.replListener();

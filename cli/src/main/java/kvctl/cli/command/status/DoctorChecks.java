@@ -28,6 +28,7 @@ import kvctl.cluster.view.WipedNodeDetector;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.health.NodeCondition;
 import kvctl.node.memory.OpenFileBudget;
+import kvctl.platform.OperatingSystem;
 import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.MemoryUsage;
@@ -476,7 +477,10 @@ final class DoctorChecks {
                 (node, problems) -> problems.forEach(problem -> reportPermissionProblem(node, problem)));
         local.exposedSecrets().forEach(problem -> reportPermissionProblem(null, problem));
         if (!dataDirProblems.isEmpty()) {
-            addOkResultIfNoFindings("The data directories have the correct owner and permissions.");
+            addOkResultIfNoFindings(
+                    OperatingSystem.CURRENT == OperatingSystem.WINDOWS
+                            ? "The data directories are writable. Who else can read them is not checked on Windows."
+                            : "The data directories have the correct owner and permissions.");
         }
     }
 

@@ -3,7 +3,6 @@ package kvctl.cli.core.output;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
-import java.io.FileInputStream;
 import java.io.FileOutputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;
@@ -116,9 +115,10 @@ public final class Console {
                 new BufferedOutputStream(Platform.CURRENT.isStdoutPipe() ? new PipeOutputStream(raw) : raw, 1 << 16);
         OutputStream err = new MonitoredOutputStream(new FileOutputStream(FileDescriptor.err));
         // The stream is buffered because FileInputStream.readNBytes queries the file position, which fails on a pipe.
-        InputStream in = new BufferedInputStream(new FileInputStream(FileDescriptor.in));
+        InputStream in = new BufferedInputStream(Platform.CURRENT.openStdin());
         Console console = new Console(in, out, err, ttyFlags, System.getenv());
         console.ownsProcess = true;
+        console.width = Platform.CURRENT.openConsole();
         return console;
     }
 

@@ -5,8 +5,11 @@ import java.lang.ProcessBuilder.Redirect;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.EnumSet;
 import java.util.List;
+import kvctl.platform.OperatingSystem;
 import kvctl.platform.PlatformFiles;
+import org.jline.terminal.Attributes;
 import org.jline.terminal.Size;
 import org.jline.terminal.Terminal;
 import org.jline.terminal.TerminalBuilder;
@@ -18,9 +21,10 @@ import org.jspecify.annotations.Nullable;
  * except the line speed, which it leaves at 0, and ssh sessions from such a terminal to some systems exit immediately.
  */
 public final class TerminalSettings implements AutoCloseable {
+    private static final boolean IS_WINDOWS = OperatingSystem.CURRENT == OperatingSystem.WINDOWS;
     private static final Size DEFAULT_SIZE = new Size(80, 24);
 
-    private final String savedSettings = runStty("-g");
+    private final String savedSettings = IS_WINDOWS ? "" : runStty("-g");
 
     /**
      * Opens this process's terminal for JLine, falling back to a dumb terminal if necessary.
@@ -32,7 +36,7 @@ public final class TerminalSettings implements AutoCloseable {
                 .name("kvctl")
                 .system(true)
                 .nativeSignals(false) // Otherwise JLine resets SIGINT, which would then skip all cleanup.
-                .type(resolveTerminalType(System.getenv("TERM")))
+                .type(IS_WINDOWS ? null : resolveTerminalType(System.getenv("TERM")))
                 .encoding(StandardCharsets.UTF_8)
                 .jni(configureNativeLibraryDir(home)) // Without JNI, JLine runs stty, which is slower.
                 .ffm(false)
@@ -45,6 +49,21 @@ public final class TerminalSettings implements AutoCloseable {
             terminal.setSize(DEFAULT_SIZE); // Serial lines and some containers report no terminal size.
         }
         return terminal;
+    }
+
+    /**
+     * Lets commands and their child processes read lines from the console until {@link Terminal#resume} is called. On Windows,
+     * a thread of JLine would otherwise consume all keys.
+     */
+    public static void releaseInput(Terminal terminal) {
+        if (IS_WINDOWS) {
+            terminal.pause();
+            Attributes attributes = terminal.getAttributes();
+            attributes.setLocalFlags(
+                    EnumSet.of(Attributes.LocalFlag.ECHO, Attributes.LocalFlag.ICANON, Attributes.LocalFlag.ISIG),
+                    true);
+            terminal.setAttributes(attributes);
+        }
     }
 
     /**

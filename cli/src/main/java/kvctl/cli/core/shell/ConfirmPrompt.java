@@ -53,6 +53,7 @@ public final class ConfirmPrompt {
         }
         // In the REPL, an abandoned read from standard input would consume the next command.
         shell.console().flush();
+        terminal.resume();
         LineReader reader = LineReaderBuilder.builder()
                 .terminal(terminal)
                 .option(LineReader.Option.DISABLE_EVENT_EXPANSION, true)

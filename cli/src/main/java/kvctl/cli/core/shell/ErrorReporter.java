@@ -171,7 +171,8 @@ public final class ErrorReporter {
 
     /** Creates the error for an argument, environment variable or working directory that is not a valid file name. */
     private UserException invalidPathError(InvalidPathException error) {
-        if (System.getProperty("sun.jnu.encoding", "UTF-8").equalsIgnoreCase("UTF-8")) {
+        if (OperatingSystem.CURRENT == OperatingSystem.WINDOWS
+                || System.getProperty("sun.jnu.encoding", "UTF-8").equalsIgnoreCase("UTF-8")) {
             return new UserException(
                     ExitCode.USAGE,
                     "'" + error.getInput() + "' is not a valid file name: " + error.getReason() + ".",
@@ -255,7 +256,7 @@ public final class ErrorReporter {
                 .writeField("exit_code", error.code().code());
         json.writeField("message", LargeValues.abbreviate(error.getMessage()));
         if (error.hint() != null) {
-            json.writeField("hint", ShellHints.requoteEscapes(LargeValues.abbreviate(error.hint())));
+            json.writeField("hint", ShellHints.adapt(LargeValues.abbreviate(error.hint())));
         }
         if (shell.scriptPosition() != null) {
             json.writeField("at", shell.scriptPosition().toString());

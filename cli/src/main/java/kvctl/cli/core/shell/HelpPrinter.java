@@ -6,6 +6,8 @@ import java.util.Locale;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.ShellHints;
+import kvctl.platform.OperatingSystem;
 import picocli.CommandLine;
 import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.Model.CommandSpec;
@@ -61,6 +63,11 @@ public final class HelpPrinter {
 
     private static void printUsage(Shell shell, CommandSpec spec) {
         arrangeSections(spec);
+        if (OperatingSystem.CURRENT == OperatingSystem.WINDOWS && !shell.isRepl()) {
+            spec.usageMessage()
+                    .footer(ShellHints.adaptExamplesForWindows(
+                            spec.usageMessage().footer()));
+        }
         fitToTerminal(shell, spec);
         Ansi ansi = shell.console().usesColorOnStdout() ? Ansi.ON : Ansi.OFF;
         shell.console().print(spec.commandLine().getUsageMessage(ansi));

@@ -236,8 +236,7 @@ public final class Shell implements AutoCloseable {
         if (isRepl) {
             return ReplHints.omitProgramName(text);
         }
-        // Most hints have no escapes, and need not load a class that is not in the CDS archive.
-        return text.indexOf('\\') < 0 ? text : ShellHints.requoteEscapes(text);
+        return ShellHints.adapt(text);
     }
 
     /** Echoes a command to standard error before it runs. */

@@ -15,11 +15,15 @@ import kvctl.cli.core.monitor.MessageFormatter;
 import kvctl.cli.core.monitor.MessageLogReader;
 import kvctl.cli.program.grader.ScenarioExecution.Step;
 import kvctl.cli.program.process.EmbeddedProgramCluster;
+import kvctl.platform.OperatingSystem;
 import kvctl.platform.PlatformFiles;
 import kvctl.text.TimeOfDay;
 
 /** Saves the evidence of a failed scenario. */
 final class FailureFiles {
+    private static final boolean IS_WINDOWS = OperatingSystem.CURRENT == OperatingSystem.WINDOWS;
+    private static final String RERUN_SCRIPT = IS_WINDOWS ? "rerun.cmd" : "rerun.sh";
+
     private FailureFiles() {}
 
     /**
@@ -28,11 +32,7 @@ final class FailureFiles {
      * @param rerunCommand the shell command that runs the scenario again
      */
     static void write(Path directory, ScenarioExecution execution, String rerunCommand) throws IOException {
-        List<String> script =
-                new ArrayList<>(List.of("#!/bin/sh", "# " + execution.failure().getMessage(), "#"));
-        execution.steps().forEach(step -> script.add("# " + formatStep(step)));
-        script.add("cd " + shellQuote(Path.of("").toAbsolutePath().toString()) + " && exec " + rerunCommand);
-        Files.write(directory.resolve("rerun.sh"), script).toFile().setExecutable(true);
+        writeRerunScript(directory.resolve(RERUN_SCRIPT), execution, rerunCommand);
         try (Writer out = Files.newBufferedWriter(directory.resolve("history.json"))) {
             HistoryFormat.JSON.write(execution.history(), out);
         }
@@ -49,6 +49,25 @@ final class FailureFiles {
                 Files.copy(cluster.logFile(node), directory.resolve(node + ".log"));
             }
         }
+    }
+
+    private static void writeRerunScript(Path file, ScenarioExecution execution, String command) throws IOException {
+        String workingDir = shellQuote(Path.of("").toAbsolutePath().toString());
+        List<String> script = new ArrayList<>(List.of("# " + execution.failure().getMessage(), "#"));
+        execution.steps().forEach(step -> script.add("# " + formatStep(step)));
+        if (IS_WINDOWS) {
+            // The comments follow the exit, so that cmd never parses them.
+            script.addAll(
+                    0,
+                    List.of(
+                            "@chcp 65001 >nul",
+                            ("@cd /d " + workingDir + " && " + command).replace("%", "%%"),
+                            "@exit /b"));
+        } else {
+            script.add(0, "#!/bin/sh");
+            script.add("cd " + workingDir + " && exec " + command);
+        }
+        Files.write(file, script).toFile().setExecutable(true);
     }
 
     /** Writes the messages and the steps in chronological order. */

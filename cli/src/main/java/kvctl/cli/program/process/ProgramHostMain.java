@@ -15,6 +15,7 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.platform.Platform;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
@@ -64,8 +65,10 @@ public final class ProgramHostMain {
     public static void main(String[] args) throws IOException {
         Locale.setDefault(Locale.ROOT); // Other programs parse the output, so it must not depend on the locale.
         NodeMain.initExternalProgramHost();
-        ProgramHostMain main = new ProgramHostMain(new ClusterDir(Path.of(args[0])));
+        ProgramHostMain main = new ProgramHostMain(
+                new ClusterDir(Path.of(Platform.CURRENT.recoverArguments(ProgramHostMain.class, args)[0])));
         Runtime.getRuntime().addShutdownHook(new Thread(main::shutdown, "stage-exit"));
+        Platform.CURRENT.acceptTerminationRequests();
         Poll.until(Time.FOREVER_MS, POLL_INTERVAL_MS, main::handleRequestsAndCheckExit);
         System.exit(0);
     }

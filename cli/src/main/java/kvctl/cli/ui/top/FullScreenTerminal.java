@@ -64,6 +64,7 @@ final class FullScreenTerminal implements AutoCloseable {
         // Disables signals, so that Ctrl-C is read as an ordinary key and Ctrl-Z does nothing.
         raw.setLocalFlag(Attributes.LocalFlag.ISIG, false);
         terminal.setAttributes(raw);
+        terminal.resume();
         terminal.puts(Capability.enter_ca_mode);
         terminal.writer().write(HIDE_CURSOR);
         terminal.flush();

@@ -3,6 +3,7 @@ package kvctl.cli.command.launch;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -17,6 +18,7 @@ import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
+import kvctl.platform.ProcFileSystem;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
@@ -238,6 +240,7 @@ class ClusterStartPlanTest {
 
     @Test
     void portInUseErrorNamesOwningProcess() throws IOException {
+        assumeTrue(ProcFileSystem.IS_AVAILABLE, "only Linux reports the owner of a port");
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             ClusterStartPlan plan = ClusterStartPlan.fromRequest(
                     home, new ClusterStartPlan.ClusterUpOptions(null, null, 1, 1, socket.getLocalPort(), null, null));
