@@ -1,7 +1,6 @@
 package kvctl.node.peer;
 
 import io.netty.channel.Channel;
-import io.netty.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
@@ -37,11 +36,21 @@ public final class PeerHeartbeats {
 
     /**
      * Runs a task once per interval until the channel closes. Intervals that this process misses while it is paused
-     * are not made up for.
+     * are not made up for. All channels tick at multiples of the interval, because waking a thread costs more than a
+     * heartbeat.
      */
     static void scheduleTicks(Channel channel, Runnable task) {
-        Future<?> timer =
-                channel.eventLoop().scheduleWithFixedDelay(task, INTERVAL_MS, INTERVAL_MS, TimeUnit.MILLISECONDS);
-        channel.closeFuture().addListener(closed -> timer.cancel(false));
+        long intervalNs = TimeUnit.MILLISECONDS.toNanos(INTERVAL_MS);
+        long delayNs = intervalNs * 3 / 2 - Math.floorMod(System.nanoTime() + intervalNs / 2, intervalNs);
+        channel.eventLoop()
+                .schedule(
+                        () -> {
+                            if (channel.isOpen()) {
+                                task.run();
+                                scheduleTicks(channel, task);
+                            }
+                        },
+                        delayNs,
+                        TimeUnit.NANOSECONDS);
     }
 }
