@@ -9,12 +9,12 @@ import ch.qos.logback.classic.AsyncAppender;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
-import ch.qos.logback.classic.encoder.PatternLayoutEncoder;
 import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.Appender;
 import ch.qos.logback.core.ConsoleAppender;
-import ch.qos.logback.core.CoreConstants;
-import ch.qos.logback.core.boolex.EventEvaluatorBase;
+import ch.qos.logback.core.LayoutBase;
+import ch.qos.logback.core.encoder.LayoutWrappingEncoder;
 import ch.qos.logback.core.rolling.FixedWindowRollingPolicy;
 import ch.qos.logback.core.rolling.RollingFileAppender;
 import ch.qos.logback.core.rolling.SizeBasedTriggeringPolicy;
@@ -23,7 +23,8 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.Map;
+import java.time.LocalDateTime;
+import java.time.ZoneOffset;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -57,11 +58,10 @@ final class NodeLogging {
         LoggerContext context = MinimalLogbackProvider.initLoggerContext();
         context.reset();
 
-        context.putObject(CoreConstants.EVALUATOR_MAP, Map.of("xodus", new XodusLogEventMatcher()));
-        PatternLayoutEncoder encoder = new PatternLayoutEncoder();
+        LayoutWrappingEncoder<ILoggingEvent> encoder = new LayoutWrappingEncoder<>();
         encoder.setContext(context);
         encoder.setCharset(StandardCharsets.UTF_8);
-        encoder.setPattern("%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX,UTC} %-5level %msg%n%ex{full, xodus}");
+        encoder.setLayout(new LineLayout());
         encoder.start();
 
         AsyncAppender async = new AsyncAppender();
@@ -81,19 +81,25 @@ final class NodeLogging {
         context.getLogger("kvctl").setLevel(Level.INFO);
     }
 
-    /**
-     * Matches log events from Xodus so that their stack traces are omitted. These events report corrupt files, and the
-     * message is sufficient.
-     */
-    private static final class XodusLogEventMatcher extends EventEvaluatorBase<ILoggingEvent> {
+    /** Formats the time, the level and the message. Logback's pattern layout would load 200 classes for that. */
+    private static final class LineLayout extends LayoutBase<ILoggingEvent> {
         @Override
-        public boolean evaluate(ILoggingEvent event) {
-            return event.getLoggerName().startsWith("jetbrains.exodus");
+        public String doLayout(ILoggingEvent event) {
+            long ms = event.getTimeStamp();
+            // The extra nanosecond keeps toString from omitting zeros.
+            String time = LocalDateTime.ofEpochSecond(ms / 1000, (int) (ms % 1000) * 1_000_000 + 1, ZoneOffset.UTC)
+                    .toString();
+            String line = time.substring(0, time.length() - 6) + "Z " + (event.getLevel() + " ").substring(0, 5) + " "
+                    + event.getFormattedMessage() + "\n";
+            // Xodus reports corrupt files, for which the message is sufficient.
+            return event.getThrowableProxy() == null || event.getLoggerName().startsWith("jetbrains.exodus")
+                    ? line
+                    : line + ThrowableProxyUtil.asString(event.getThrowableProxy());
         }
     }
 
     private static Appender<ILoggingEvent> createConsoleAppender(
-            LoggerContext context, PatternLayoutEncoder encoder, String target) {
+            LoggerContext context, LayoutWrappingEncoder<ILoggingEvent> encoder, String target) {
         ConsoleAppender<ILoggingEvent> appender = new ConsoleAppender<>();
         appender.setTarget(target);
         appender.setContext(context);
@@ -103,7 +109,7 @@ final class NodeLogging {
     }
 
     private static Appender<ILoggingEvent> createFileAppender(
-            LoggerContext context, PatternLayoutEncoder encoder, Path directory) {
+            LoggerContext context, LayoutWrappingEncoder<ILoggingEvent> encoder, Path directory) {
         RollingFileAppender<ILoggingEvent> appender = new RollingFileAppender<>();
         appender.setContext(context);
         appender.setFile(directory.resolve("node.log").toString());

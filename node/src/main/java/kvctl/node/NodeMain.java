@@ -4,10 +4,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import kvctl.net.JvmDnsCache;
 import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
+import kvctl.storage.Storage;
 import kvctl.storage.common.StorageException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -44,6 +46,7 @@ public final class NodeMain {
      * @return the exit code of the process
      */
     public static int run(NodeArguments args) {
+        CompletableFuture<Void> storageClasses = CompletableFuture.runAsync(Storage::preload);
         speedUpNettyStartup();
         // Cache DNS results only briefly, because a restarted container keeps its host name but gets a new address.
         JvmDnsCache.shorten();
@@ -55,7 +58,9 @@ public final class NodeMain {
             NodeLogging.configure(args.log() == null ? null : Files.createDirectories(args.log()));
             notifier = SystemdNotifier.monitoringCurrentThread();
             notifier.notifyStarting(args.node() + " is loading its data");
-            node = Node.start(loadStartupConfig(args), args.data(), NodeMain::haltOnFatalError);
+            Node.StartupConfig config = loadStartupConfig(args);
+            storageClasses.join(); // Two threads that initialize the same classes could deadlock.
+            node = Node.start(config, args.data(), NodeMain::haltOnFatalError);
         } catch (TopologyException | NodeException | StorageException e) {
             return reportStartupFailure(args, e.getMessage(), e, EXIT_BAD_CONFIG);
         } catch (IOException | RuntimeException e) {

@@ -34,6 +34,7 @@ import kvctl.storage.wal.MetadataStore;
 import kvctl.storage.wal.RecordCodec;
 import kvctl.storage.wal.WalSegments;
 import kvctl.storage.wal.WriteAheadLog;
+import kvctl.storage.xodus.XodusEngine;
 import kvctl.storage.xodus.XodusLogFiles;
 import org.jspecify.annotations.Nullable;
 
@@ -716,5 +717,10 @@ public final class Storage implements RaftStore {
         if (failure == null) {
             failure = new IllegalStateException("it is closed");
         }
+    }
+
+    /** Runs slow static initializers that log nothing, so that a process can do other work meanwhile. */
+    public static void preload() {
+        XodusEngine.preload();
     }
 }

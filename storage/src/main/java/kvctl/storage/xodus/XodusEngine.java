@@ -26,6 +26,7 @@ import jetbrains.exodus.env.Store;
 import jetbrains.exodus.env.Transaction;
 import jetbrains.exodus.env.TreeRootEnvironment;
 import jetbrains.exodus.log.BlockByteIterator;
+import jetbrains.exodus.log.CompressedUnsignedLongByteIterable;
 import jetbrains.exodus.log.Log;
 import jetbrains.exodus.log.LogConfig;
 import kvctl.storage.common.DiskUsage;
@@ -513,5 +514,10 @@ public final class XodusEngine implements StorageEngine {
                 openViewCount.decrementAndGet();
             }
         }
+    }
+
+    /** Fills Xodus's table of 65,536 encoded numbers, which takes a third of the time of opening an empty store. */
+    public static void preload() {
+        CompressedUnsignedLongByteIterable.getIterable(0);
     }
 }
