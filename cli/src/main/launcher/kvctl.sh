@@ -206,15 +206,17 @@ case $_kv_self in
 esac
 case $_kv_plain${1:-} in
   yesput | yesappend | yesget | yesdelete)
-    # These commands bypass the argument parser, and -cp starts slightly faster than -jar, which processes the manifest.
+    # These commands bypass the argument parser.
     _kv_archive=data
-    set -- -cp "$_kv_self" kvctl.cli.Main "$@"
     ;;
-  *)
-    _kv_archive=command
-    set -- -jar "$_kv_self" "$@"
-    ;;
+  *) _kv_archive=command ;;
 esac
+# -cp starts faster than -jar, which reads the manifest. Nodes need its entries, and so does JLine from Java 24 on.
+if [ "${1:-}" = node ] || { [ $_kv_archive = command ] && [ "$_kv_release" -ge 24 ]; }; then
+  set -- -jar "$_kv_self" "$@"
+else
+  set -- -cp "$_kv_self" kvctl.cli.Main "$@"
+fi
 _kv_archive=${XDG_CACHE_HOME:-${HOME:-}/.cache}/kvctl$_kv_jar/$_kv_archive-$_kv_full_version.jsa
 [ "$_kv_archive" -nt "$_kv_jar" ] || _kv_archive=
 

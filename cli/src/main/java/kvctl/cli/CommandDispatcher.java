@@ -24,6 +24,7 @@ import kvctl.cli.core.syntax.InterruptPolicy;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.verify.workload.FaultLog;
 import kvctl.cli.verify.workload.SystemUnderTest;
+import kvctl.net.JvmDnsCache;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -246,8 +247,36 @@ public final class CommandDispatcher implements CommandRunner {
      * contains only that command's branch.
      */
     private CommandLine cachedTreeFor(String... args) {
+        if (hasOnlyRootOptions(args)) {
+            return cachedTrees.computeIfAbsent("-", key -> buildTreeOf(each -> false));
+        }
         String name = findCommandName(args);
-        return cachedTrees.computeIfAbsent(name == null ? "" : name, each -> buildTree(name));
+        int at = CommandTable.indexOfCommand(args);
+        // The subcommands of "cluster" share no state, and building all of them would delay the start of the nodes.
+        String subcommand = "cluster".equals(name)
+                ? CommandTable.lookup(Arrays.copyOfRange(args, at, args.length)).name()
+                : "";
+        if (subcommand.contains(" ")) {
+            return cachedTrees.computeIfAbsent(
+                    subcommand, key -> buildTreeOf(each -> each.equals(name) || each.equals(key)));
+        }
+        return cachedTrees.computeIfAbsent(name == null ? "" : name, key -> buildTree(name));
+    }
+
+    /** Returns whether the command line opens the REPL, runs a script or asks for the version. */
+    private static boolean hasOnlyRootOptions(String... args) {
+        int at = CommandTable.indexOfCommand(args);
+        while (at < args.length) {
+            switch (args[at]) {
+                case "-e", "-f" -> at = Math.min(at + 2, args.length);
+                case "--keep-going", "--echo", "--dry-run", "--version" -> at++;
+                default -> {
+                    return false;
+                }
+            }
+            at += CommandTable.indexOfCommand(Arrays.copyOfRange(args, at, args.length));
+        }
+        return true;
     }
 
     /**
@@ -265,13 +294,16 @@ public final class CommandDispatcher implements CommandRunner {
         return buildTree(name == null || name.equals("help") || runsNestedCommand(name) ? null : name);
     }
 
-    /** Creates the picocli command for an entry of {@link CommandTable}, including all its subcommands. */
-    private CommandLine createCommand(CommandTable.CommandInfo row, @Nullable Object parent) {
+    /** Creates the picocli command for an entry of {@link CommandTable}, with the subcommands whose full names are included. */
+    private CommandLine createCommand(
+            CommandTable.CommandInfo row, @Nullable Object parent, Predicate<String> isIncluded) {
         Object instance = instantiateCommand(row, parent);
         CommandLine command = new CommandLine(instance);
         acceptPrefixOption(command.getCommandSpec());
-        CommandTable.subcommandsOf(row.name())
-                .forEach(child -> command.addSubcommand(child.simpleName(), createCommand(child, instance)));
+        CommandTable.subcommandsOf(row.name()).stream()
+                .filter(child -> isIncluded.test(child.name()))
+                .forEach(
+                        child -> command.addSubcommand(child.simpleName(), createCommand(child, instance, isIncluded)));
         return command;
     }
 
@@ -339,7 +371,8 @@ public final class CommandDispatcher implements CommandRunner {
      * null.
      */
     private CommandLine buildTree(@Nullable String commandName) {
-        return buildTreeOf(name -> commandName == null || commandName.equals(name));
+        return buildTreeOf(
+                name -> commandName == null || commandName.equals(name) || name.startsWith(commandName + " "));
     }
 
     private CommandLine buildTreeOf(Predicate<String> isIncluded) {
@@ -347,7 +380,7 @@ public final class CommandDispatcher implements CommandRunner {
         for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
             for (String name : group.commands()) {
                 if (isIncluded.test(name)) {
-                    addTopLevelCommand(root, name);
+                    addTopLevelCommand(root, name, isIncluded);
                 }
             }
         }
@@ -364,8 +397,8 @@ public final class CommandDispatcher implements CommandRunner {
         return root;
     }
 
-    private void addTopLevelCommand(CommandLine root, String name) {
-        CommandLine command = createCommand(CommandTable.lookup(name), null);
+    private void addTopLevelCommand(CommandLine root, String name, Predicate<String> isIncluded) {
+        CommandLine command = createCommand(CommandTable.lookup(name), null, isIncluded);
         // Leave the remaining options unparsed, because they belong to the nested command.
         command.setStopAtPositional(runsNestedCommand(name));
         root.addSubcommand(name, command);
@@ -404,6 +437,12 @@ public final class CommandDispatcher implements CommandRunner {
             String[] names = last.commandSpec().qualifiedName().split(" ");
             CommandTable.CommandInfo row = CommandTable.lookup(Arrays.copyOfRange(names, 1, names.length));
             checkFormatAndStoreSupported(last.commandSpec(), row);
+            if (row != null
+                    && row.effect().needsTimeToSettle()
+                    && shell.console().ownsProcessStreams()) {
+                JvmDnsCache.shorten(); // Some of these commands wait for nodes, and look up names without the
+                // HostResolver.
+            }
             // A command that runs as a step of another one keeps the policy of the outer command.
             if (row != null && shell.interruptPolicy() == InterruptPolicy.QUICK) {
                 shell.setInterruptPolicy(row.interruptPolicy());

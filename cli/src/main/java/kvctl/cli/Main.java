@@ -32,6 +32,11 @@ public final class Main {
             Runtime.getRuntime().halt(ExitCode.CONFIG.code());
         }
         JvmDnsCache.shortenBeforeFirstLookup();
+        useEpollSelectorProvider();
+        // No option has these types, whose converters picocli would load by reflection.
+        System.setProperty("picocli.converters.excludes", "java.sql.*,java.time.*");
+        System.setProperty("picocli.disable.closures", "true"); // The search for Groovy would open the jar.
+
         int code;
         try {
             code = run(Console.forStandardStreams(), Platform.CURRENT.recoverArguments(Main.class, args));
@@ -80,14 +85,11 @@ public final class Main {
         Callable<Integer> fastPath =
                 isNodeRun ? NodeRunCommand.tryParseWithoutPicocli(shell, args) : parseFastPath(shell, args);
         if (fastPath == null) {
-            if (console.ownsProcessStreams()) {
-                JvmDnsCache.shorten(); // Some of these commands look up names without the HostResolver.
-            }
+
             return new CommandDispatcher(shell).runFromSystemShell(args);
         }
         shell.setBaseSettings(
                 isNodeRun ? shell.baseSettings() : shell.baseSettings().withoutAdminToken());
-        useEpollSelectorProvider();
         return run(shell, fastPath);
     }
 

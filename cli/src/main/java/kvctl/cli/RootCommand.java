@@ -11,14 +11,13 @@ import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.HelpOverview;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandTable;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ScopeType;
-import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
 /**
@@ -50,9 +49,6 @@ import picocli.CommandLine.TypeConversionException;
 final class RootCommand implements Callable<Integer> {
     private final Shell shell;
     private final CommandRunner commands;
-
-    @Spec
-    private CommandSpec spec;
 
     @Option(
             names = {"-c", "--cluster"},
@@ -199,7 +195,7 @@ final class RootCommand implements Callable<Integer> {
         if (version) {
             return VersionCommand.printVersion(shell);
         }
-        if (cluster != null && spec.subcommands().containsKey(cluster)) {
+        if (cluster != null && CommandTable.isTopLevelCommand(cluster)) {
             throw UserException.usage(
                     "-c takes the name of a cluster, here '" + cluster + "', and no command follows.",
                     "kvctl -c NAME " + cluster);

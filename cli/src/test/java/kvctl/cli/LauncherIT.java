@@ -428,9 +428,10 @@ final class LauncherIT {
     }
 
     @Test
-    void runningOnWindowsSuggestsWsl() throws Exception {
-        ProcessResult result = run(Map.of(), JAVA, "-Dos.name=Windows 11", "-jar", JAR.toString(), "--version");
-        assertThat(result.err).isEqualTo("kvctl runs on Linux and macOS; on Windows run it in WSL 2.\n");
+    void windowsNeeds64BitJava() throws Exception {
+        ProcessResult result =
+                run(Map.of(), JAVA, "-Dos.name=Windows 11", "-Dos.arch=x86", "-jar", JAR.toString(), "--version");
+        assertThat(result.err).isEqualTo("On Windows, kvctl needs a 64-bit Java.\n");
         assertThat(result.code).isEqualTo(8);
     }
 

@@ -16,6 +16,8 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Runs one-shot commands as separate processes against a fake node, and tests their class loading, character encoding
@@ -76,6 +78,30 @@ final class OneShotCommandIT {
                     .isEmpty();
         }
         assertThat(readOutput("out")).isEqualTo("12");
+    }
+
+    /** Building every command, or loading another library, adds more than 300 classes. */
+    @ParameterizedTest
+    @CsvSource({
+        "--version, 1450",
+        "get a -o json, 1750",
+        "put a 1 --ttl 1m, 1750",
+        "scan, 1850",
+        "status, 2100",
+        "-e keys, 1850",
+        "cluster up --name x --dry-run, 1750"
+    })
+    void commonCommandsLoadOnlyWhatTheyUse(String line, int maxClasses) throws Exception {
+        node.enableTxnAndTtl();
+        TestConsole kv = new TestConsole();
+        kv.env.put("KVCTL_CLUSTER", node.address());
+        assertThat(kv.run("put", "a", "1")).isZero();
+        Path log = dir.resolve("loaded");
+        List<String> args = List.of((line + " --timeout 60s").split(" "));
+        assertThat(awaitExit(startKvctl(List.of("-Xlog:class+load:file=" + log), args, "C.UTF-8")))
+                .as(readOutput("err"))
+                .isZero();
+        assertThat(Files.readAllLines(log).size()).as(line).isLessThan(maxClasses);
     }
 
     @Test

@@ -24,6 +24,7 @@ public final class JvmDnsCache {
      */
     public static void shortenBeforeFirstLookup() {
         isShorteningDeferred = true;
+        System.setProperty("sun.net.inetaddr.ttl", "2"); // This covers the addresses that other code looks up first.
     }
 
     static void applyDeferredSettings() {

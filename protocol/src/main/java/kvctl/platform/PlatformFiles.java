@@ -21,6 +21,7 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.nio.file.attribute.UserPrincipal;
 import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
 
 /**
@@ -137,7 +138,9 @@ public final class PlatformFiles {
 
     /** Creates a file with a unique name that is accessible only to the current user. */
     public static Path createPrivateTempFile(Path dir, String prefix, String suffix) throws IOException {
-        Path file = Files.createTempFile(dir, prefix, suffix, permissions(dir, "rw-------"));
+        // Files.createTempFile would initialize SecureRandom, which is slow. Creation fails if the name is taken.
+        String name = prefix + Long.toUnsignedString(ThreadLocalRandom.current().nextLong()) + suffix;
+        Path file = Files.createFile(dir.resolve(name), permissions(dir, "rw-------"));
         restrictAcl(file);
         return file;
     }

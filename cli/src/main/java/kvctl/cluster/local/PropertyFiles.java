@@ -7,7 +7,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.HexFormat;
 import java.util.Properties;
+import java.util.TreeSet;
 import java.util.zip.CRC32;
 
 /**
@@ -73,8 +75,25 @@ final class PropertyFiles {
     static void store(Path file, Properties properties) throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         properties.remove("sum");
-        properties.store(bytes, null);
+        // Properties.store would add the date, whose time zone names take longer to load than the rest of a command.
+        for (String name : new TreeSet<>(properties.stringPropertyNames())) {
+            bytes.writeBytes((escape(name) + "=" + escape(properties.getProperty(name)) + "\n")
+                    .getBytes(StandardCharsets.US_ASCII));
+        }
         bytes.writeBytes(checksumLine(bytes.toByteArray(), bytes.size()).getBytes(StandardCharsets.ISO_8859_1));
         MirroredFile.write(file, bytes.toByteArray());
+    }
+
+    private static String escape(String text) {
+        StringBuilder escaped = new StringBuilder();
+        for (int i = 0; i < text.length(); i++) {
+            char c = text.charAt(i);
+            if (c < ' ' || c > '~') {
+                escaped.append("\\u").append(HexFormat.of().toHexDigits(c));
+            } else {
+                escaped.append("\\=:#! ".indexOf(c) < 0 ? "" : "\\").append(c);
+            }
+        }
+        return escaped.toString();
     }
 }

@@ -28,6 +28,13 @@ public interface Platform {
         DETACHED
     }
 
+    /** A started process, and the child of this JVM that exits with its exit code, which may be the same process. */
+    record Child(long pid, Process waiter) {
+        public Child(Process process) {
+            this(process.pid(), process);
+        }
+    }
+
     /** Returns the boot id and start tick of a process, or an empty string if the system does not provide them. */
     default String readStartId(long pid) {
         return "";
@@ -65,6 +72,11 @@ public interface Platform {
 
     /** Returns a builder for a process that has no standard input and does not react to the terminal. */
     ProcessBuilder isolate(Isolation isolation, List<String> command);
+
+    /** Starts a process that is meant to outlive this JVM. Its output and errors must be redirected to one file. */
+    default Child startDaemon(ProcessBuilder builder) throws IOException {
+        return new Child(builder.start());
+    }
 
     /** Returns a builder that runs a line in the system shell. */
     ProcessBuilder shell(String line);
@@ -107,8 +119,8 @@ public interface Platform {
         return 0;
     }
 
-    /** Undoes {@link #openConsole}. */
-    default void closeConsole() {}
+    /** Restores the console, and releases whatever would delay the exit of this JVM. */
+    void prepareExit();
 
     /** Returns standard input, in which typed text is UTF-8. */
     default InputStream openStdin() {

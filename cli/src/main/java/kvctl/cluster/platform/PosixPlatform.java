@@ -1,9 +1,11 @@
 package kvctl.cluster.platform;
 
+import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import kvctl.platform.ProcFileSystem;
@@ -41,6 +43,11 @@ public class PosixPlatform implements Platform {
             read -r end
             send CONT
             """;
+
+    /** The name in the command line of a shell that only waits for a daemon. */
+    public static final String WAITER_NAME = "kvctl-waiter";
+
+    private final List<Process> waiters = new ArrayList<>();
 
     PosixPlatform() {}
 
@@ -117,6 +124,31 @@ public class PosixPlatform implements Platform {
         ProcessBuilder builder = new ProcessBuilder(SHELL, "-c", IGNORE_TERMINAL_SIGNALS + script, "sh");
         builder.command().addAll(command);
         return builder.redirectInput(new File("/dev/null"));
+    }
+
+    /** Puts a shell in between that {@link #prepareExit} can kill, because a JVM with a live child takes 300 ms to exit. */
+    @Override
+    public synchronized Child startDaemon(ProcessBuilder builder) throws IOException {
+        String script = IGNORE_TERMINAL_SIGNALS + "\"$@\" >&2 & exec 2>/dev/null; echo $!; wait $!";
+        builder.command().addAll(0, List.of(SHELL, "-c", script, WAITER_NAME));
+        Process waiter = builder.redirectErrorStream(false)
+                .redirectError(builder.redirectOutput())
+                .redirectOutput(ProcessBuilder.Redirect.PIPE)
+                .start();
+        waiters.removeIf(each -> !each.isAlive());
+        waiters.add(waiter);
+        try (BufferedReader output = waiter.inputReader()) {
+            return new Child(Long.parseLong(output.readLine()), waiter);
+        } catch (NumberFormatException e) {
+            throw new IOException(SHELL + " could not start a process", e);
+        }
+    }
+
+    @Override
+    public synchronized void prepareExit() {
+        for (Process waiter : waiters) {
+            waiter.destroyForcibly();
+        }
     }
 
     /** Returns a script that runs its arguments in a new session. macOS has no {@code setsid} command. */

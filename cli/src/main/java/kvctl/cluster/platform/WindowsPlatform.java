@@ -143,7 +143,7 @@ final class WindowsPlatform implements Platform {
     }
 
     @Override
-    public void closeConsole() {
+    public void prepareExit() {
         WindowsConsole.restore();
     }
 

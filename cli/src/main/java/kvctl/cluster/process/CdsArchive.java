@@ -16,23 +16,17 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
-import java.util.jar.Attributes;
+import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
-import kvctl.client.Credentials;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
-import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.platform.Platform;
-import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.platform.ProcessId;
 import kvctl.cluster.view.Poll;
-import kvctl.cluster.view.StatusProbe;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.topology.Topology;
 import kvctl.platform.OperatingSystem;
 import kvctl.platform.PlatformFiles;
-import kvctl.protocol.Hello;
-import kvctl.protocol.NodeStatus;
 
 /**
  * Builds and locates the class data sharing (CDS) archives that speed up JVM startup: one for nodes, one for commands
@@ -64,8 +58,8 @@ public final class CdsArchive {
             List.of("put a 1", "append a 2", "get a", "delete a", "get a");
 
     /**
-     * The topology of the temporary cluster that is run to build the CDS archives. The first node records the classes
-     * that it loads; the second ensures that these include the classes for peer connections and elections.
+     * The topology of the temporary cluster that is run to build the CDS archives. Two nodes also load the
+     * classes for peer connections and elections.
      */
     private static final String TOPOLOGY_TEMPLATE = """
             cluster: setup
@@ -74,6 +68,40 @@ public final class CdsArchive {
             groups: { g1: [n1, n2] }
             node: { faults: true }
             """;
+
+    /** The CLI's classes are given by name, because this library must not depend on them. */
+    private static final String MAIN_CLASS = "kvctl.cli.Main";
+
+    private static final String TRAINING_MAIN_CLASS = "kvctl.cli.ArchiveTrainingMain";
+
+    /** The first lines of the recorded REPL session, whose nodes exit with it. The last line creates a marker file. */
+    private static final String SESSION_START = """
+            cluster up --dry-run
+            cluster up -f topology.yaml --wait 100s --jvm-arg=-XX:DumpLoadedClassList=node.list --jvm-arg=-XX:TieredStopAtLevel=1
+            \\o started
+            """;
+
+    /** The session shows no help, whose lambdas would keep some classes of picocli out of the archive. */
+    private static final String SESSION_END = """
+            \\o
+            put a 1 --ttl 1m
+            get a -o json
+            incr b
+            scan
+            locate a
+            shards
+            status -o tsv
+            isolate n2
+            kill n2
+            status
+            mend --wait 100s
+            cluster down
+            \\q
+            """;
+
+    /** Matches the classes that are archived although the session may not load them, such as those of a real terminal. */
+    private static final String UNRECORDED_CLASSES =
+            "(kvctl/(cli/(core|command)|cluster/(?!junit)\\w+|client|protocol|text)|org/jline/(nativ|terminal|utils))/.*\\.class";
 
     private final Path dir;
     private final Path jar;
@@ -165,7 +193,7 @@ public final class CdsArchive {
     }
 
     /**
-     * Builds the class data sharing (CDS) archives by briefly running a two-node cluster and sending requests to it.
+     * Builds the class data sharing (CDS) archives by recording a short session on a two-node cluster.
      *
      * @throws IOException if the build fails; the message is a single line
      */
@@ -189,73 +217,61 @@ public final class CdsArchive {
 
     private void recordLoadedClassLists(Path temp, Path nodeList, Path commandList, Path dataList) throws IOException {
         int port = findFreePort();
-        Path file = Files.writeString(
+        Files.writeString(
                 temp.resolve("topology.yaml"),
                 String.format(Locale.ROOT, TOPOLOGY_TEMPLATE, port, findFreePortExcept(port)));
-        List<Process> started = new ArrayList<>();
+        Process repl = startRecording(temp, "session.list", TRAINING_MAIN_CLASS);
         try {
-            started.add(startTrainingNode(temp, file, "n1", "-XX:DumpLoadedClassList=" + nodeList));
-            started.add(startTrainingNode(temp, file, "n2"));
-            awaitTrainingNodeReady(started, new Endpoints.Node(1, "n1", Topology.DEFAULT_HOST, port));
-            sendTrainingRequest(port, "GET /v1/kv/a HTTP/1.0\r\n\r\n");
-            sendTrainingRequest(port, "get a\r\nquit\r\n");
-            List<Endpoints.Node> nodes = List.of(new Endpoints.Node(1, "n1", Topology.DEFAULT_HOST, port));
-            trainingCluster(temp).write(new Endpoints("", 1, 0, "", "", nodes));
-            String up = "cluster up -f " + file.getFileName() + " --name plan --dry-run";
-            recordClassesLoadedByCommand(
-                    temp, commandList, "--keep-going", "-e", "put a 1", "-e", "get a", "-e", "status", "-e", up);
-            Set<String> classes = new LinkedHashSet<>();
-            for (String line : FAST_PATH_COMMANDS) {
-                recordClassesLoadedByCommand(temp, dataList, line.split(" "));
-                for (String each : Files.readAllLines(dataList)) {
-                    // Strip the class ids, which are valid only within one CDS class list.
-                    classes.add(each.replaceFirst(" id: \\d+$", ""));
-                }
+            repl.outputWriter().append(SESSION_START).flush();
+            Path marker = temp.resolve("started");
+            Poll.until(CHILD_EXIT_TIMEOUT_MS, POLL_INTERVAL_MS, () -> Files.exists(marker) || !repl.isAlive());
+            if (!Files.exists(marker)
+                    || !trainingCluster(temp).exists()
+                    || !trainingCluster(temp).running()) {
+                throw new IOException("a temporary node did not become ready");
             }
-            Files.write(dataList, classes);
+            sendTrainingRequest(port, "GET /v1/kv/a HTTP/1.0\r\nAuthorization: Bearer TOKEN\r\n\r\n", temp);
+            sendTrainingRequest(port, "auth TOKEN\r\nget a\r\nquit\r\n", temp);
+            for (String line : IS_WINDOWS ? List.of("get a") : FAST_PATH_COMMANDS) {
+                awaitExit(startRecording(temp, "one.list", MAIN_CLASS + " " + line));
+                mergeClassLists(dataList, temp.resolve("one.list"));
+            }
+            repl.outputWriter().append(SESSION_END).close();
+            awaitExit(repl);
         } finally {
-            started.forEach(node -> ProcessRef.of(node.pid()).ifPresent(ProcessRef::terminate));
-            // After an interrupt, the first wait fails, and the remaining nodes must not outlive the build.
-            try {
-                for (Process node : started) {
-                    awaitExit(node);
-                }
-            } finally {
-                started.forEach(CdsArchive::killAndAwaitExit);
-            }
+            List<ProcessId> nodes = repl.descendants().map(ProcessId::of).toList();
+            killAndAwaitExit(repl);
+            nodes.forEach(ProcessId::kill);
         }
+        for (String node : List.of("n1", "n2")) {
+            mergeClassLists(nodeList, trainingCluster(temp).logDir(node).resolve("node.list"));
+        }
+        mergeClassLists(commandList, temp.resolve("session.list"));
+        mergeClassLists(commandList, dataList);
+        try (JarFile classes = new JarFile(jar.toFile())) {
+            Files.write(
+                    temp.resolve("one.list"),
+                    classes.stream()
+                            .map(JarEntry::getName)
+                            .filter(name -> name.matches(UNRECORDED_CLASSES))
+                            .map(name -> name.replace(".class", ""))
+                            .toList());
+        }
+        mergeClassLists(commandList, temp.resolve("one.list"));
     }
 
-    private Process startTrainingNode(Path temp, Path topology, String name, String... options) throws IOException {
-        List<String> args = new ArrayList<>(Topology.Settings.DEFAULT.jvmFlags());
-        args.addAll(List.of(options));
-        args.addAll(List.of(C1_ONLY_FLAG, "-jar", jar.toString(), "node", "run"));
-        args.addAll(List.of("--topology", topology.toString(), "--node", name));
-        // Commands connect only to nodes whose data is in the directory of their cluster.
-        args.addAll(List.of("--data", trainingCluster(temp).dataDir(name).toString()));
-        args.addAll(List.of("--log", temp.resolve(name).resolve("log").toString()));
-        ProcessRef self = ProcessRef.self();
-        args.addAll(List.of("--launcher", self.pid() + ":" + self.startMs()));
+    private Process startRecording(Path temp, String list, String mainClassAndArguments) throws IOException {
+        List<String> args = new ArrayList<>(
+                List.of("-XX:DumpLoadedClassList=" + list, "-XX:+UseSerialGC", C1_ONLY_FLAG, "-cp", jar.toString()));
+        args.addAll(List.of(mainClassAndArguments.split(" ")));
         return startJvm(temp, args);
     }
 
-    /**
-     * Runs a kvctl command that finds its cluster in the state directory, as a user's command would, and records the
-     * classes that it loads. The exit code is ignored, because the command may read a missing key.
-     */
-    private void recordClassesLoadedByCommand(Path temp, Path list, String... command) throws IOException {
-        List<String> args =
-                new ArrayList<>(List.of("-XX:DumpLoadedClassList=" + list, "-XX:+UseSerialGC", C1_ONLY_FLAG));
-        args.addAll(List.of("-cp", jar.toString(), mainClass()));
-        args.addAll(List.of(command));
-        awaitExit(startJvm(temp, args));
-    }
-
-    /** Returns the main class named in the jar's manifest. */
-    private String mainClass() throws IOException {
-        try (JarFile jarFile = new JarFile(jar.toFile())) {
-            return jarFile.getManifest().getMainAttributes().getValue(Attributes.Name.MAIN_CLASS);
-        }
+    private static void mergeClassLists(Path target, Path source) throws IOException {
+        Set<String> lines = new LinkedHashSet<>(Files.exists(target) ? Files.readAllLines(target) : List.of());
+        // Class ids are valid only within one list.
+        Files.readAllLines(source).forEach(line -> lines.add(line.replaceFirst(" id: \\d+$", "")));
+        Files.write(target, lines);
     }
 
     private static ClusterDir trainingCluster(Path temp) {
@@ -270,10 +286,12 @@ public final class CdsArchive {
      * Sends a raw HTTP or RESP request to the node, so that the classes for these protocols are archived and the first
      * such client does not wait for them to load.
      */
-    private static void sendTrainingRequest(int port, String request) throws IOException {
+    private static void sendTrainingRequest(int port, String request, Path temp) throws IOException {
+        String token = Files.readString(trainingCluster(temp).tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE))
+                .strip();
         try (Socket socket = new Socket(Topology.DEFAULT_HOST, port)) {
             socket.setSoTimeout((int) NODE_READY_TIMEOUT_MS);
-            socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
+            socket.getOutputStream().write(request.replace("TOKEN", token).getBytes(StandardCharsets.US_ASCII));
             socket.getInputStream().readAllBytes();
         }
     }
@@ -287,27 +305,6 @@ public final class CdsArchive {
     private static int findFreePortExcept(int taken) throws IOException {
         int port = findFreePort();
         return port == taken ? findFreePortExcept(taken) : port;
-    }
-
-    private static void awaitTrainingNodeReady(List<Process> processes, Endpoints.Node node) throws IOException {
-        BooleanSupplier anyExited = () -> !processes.stream().allMatch(Process::isAlive);
-        if (!Poll.until(
-                        NODE_READY_TIMEOUT_MS,
-                        POLL_INTERVAL_MS,
-                        () -> isTrainingNodeReady(node) || anyExited.getAsBoolean())
-                || anyExited.getAsBoolean()) {
-            throw new IOException("a temporary node did not become ready");
-        }
-    }
-
-    private static boolean isTrainingNodeReady(Endpoints.Node node) {
-        try {
-            NodeStatus status = StatusProbe.fetchStatus(Hello.ofClient("setup", "setup"), Credentials.NONE, node, 1_000)
-                    .status();
-            return !status.replicas().isEmpty() && ClusterView.nodeNotReadyReason(status) == null;
-        } catch (IOException e) {
-            return false; // The node is not listening yet.
-        }
     }
 
     /** Creates a class data sharing (CDS) archive from a class list and moves it into place atomically. */
@@ -348,8 +345,11 @@ public final class CdsArchive {
         ProcessBuilder builder = new ProcessBuilder(command);
         NodeLauncher.sanitizeEnvironment(builder.environment());
         builder.environment().put("KVCTL_HOME", tempKvctlHome(temp).toString());
+        // A file is no cache directory, so the recorded commands neither use archives nor start another build.
+        List.of("XDG_CACHE_HOME", "LOCALAPPDATA")
+                .forEach(name ->
+                        builder.environment().put(name, temp.resolve("out").toString()));
         return builder.directory(temp.toFile())
-                .redirectInput(ProcessBuilder.Redirect.DISCARD.file())
                 .redirectOutput(
                         ProcessBuilder.Redirect.appendTo(temp.resolve("out").toFile()))
                 .redirectErrorStream(true)

@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.platform.PosixPlatform;
 
 /**
  * A node process found by its command line. It may be an orphan that no run file refers to.
@@ -44,7 +45,7 @@ public record DiscoveredNodeProcess(long pid, Path dataDir) {
         int data = args.indexOf("--data");
         boolean isNodeRun =
                 node > 0 && node + 1 < args.size() && args.get(node + 1).equals("run");
-        return isNodeRun && data > node && data + 1 < args.size()
+        return isNodeRun && !args.contains(PosixPlatform.WAITER_NAME) && data > node && data + 1 < args.size()
                 ? Optional.of(Path.of(args.get(data + 1)))
                 : Optional.empty();
     }

@@ -2,7 +2,9 @@ package kvctl.cluster.process;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.Proxy;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.net.SocketException;
 import java.util.Optional;
 import java.util.Set;
@@ -18,6 +20,18 @@ import kvctl.protocol.ListeningSocket;
  * @param command the name of the process's executable
  */
 public record ListeningProcess(long pid, String command) {
+    private static final int CONNECT_TIMEOUT_MS = 200;
+
+    public static boolean acceptsConnections(InetSocketAddress address) {
+        try (Socket socket = new Socket(Proxy.NO_PROXY)) {
+            socket.connect(address, CONNECT_TIMEOUT_MS);
+            // Rule out a TCP self-connect, which can succeed on a port that has no listener.
+            return socket.getLocalPort() != address.getPort();
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
     /**
      * Returns true if the port can be bound, or false if it is already in use.
      *

@@ -119,7 +119,13 @@ public final class NodeLauncher {
             // Drop the default initial heap size (-Xms), because it may exceed the maximum heap size that the user set.
             args.removeIf(flag -> flag.startsWith("-Xms"));
         }
-        new CdsArchive(env, NodeJar.forCluster(dir)).jvmFlagForNodeArchive().ifPresent(args::add);
+        new CdsArchive(env, NodeJar.forCluster(dir)).jvmFlagForNodeArchive().ifPresent(flag -> {
+            args.add(flag);
+            if (Runtime.version().feature() <= 25) {
+                // A relocated archive takes longer to map, and each node gets its own copy of the pages.
+                args.addAll(List.of("-XX:+UnlockDiagnosticVMOptions", "-XX:ArchiveRelocationMode=0"));
+            }
+        });
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(GC_OPTION_PATTERN))) {
             // The JVM refuses to start if two garbage collectors are selected.
             args.removeIf(flag -> flag.matches(GC_OPTION_PATTERN));
@@ -143,30 +149,32 @@ public final class NodeLauncher {
         // Tools such as timeout kill a script's whole process group, which a detached cluster must therefore leave.
         Platform.Isolation isolation =
                 launch.launcher().isPresent() ? Platform.Isolation.IGNORES_TERMINAL : Platform.Isolation.DETACHED;
-        Process process = start(Platform.CURRENT.isolate(isolation, commandLine(topology, node)), out);
-        recordProcessStart(dir, node.name(), process);
-        return new StartedProcess.ChildProcess(process);
+        ProcessBuilder builder = configure(Platform.CURRENT.isolate(isolation, commandLine(topology, node)), out);
+        Platform.Child child = launch.launcher().isPresent()
+                ? new Platform.Child(builder.start())
+                : Platform.CURRENT.startDaemon(builder);
+        recordProcessStart(dir, node.name(), child.pid());
+        return new StartedProcess.ChildProcess(child.pid(), child.waiter());
     }
 
     /**
-     * Starts a JVM with a sanitized environment.
+     * Configures a JVM with a sanitized environment.
      *
      * @param out the file to which standard output and standard error are appended
      */
-    static Process start(ProcessBuilder builder, Path out) throws IOException {
+    static ProcessBuilder configure(ProcessBuilder builder, Path out) {
         sanitizeEnvironment(builder.environment());
         return builder.directory(out.getParent().toFile())
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(out.toFile()))
-                .redirectErrorStream(true)
-                .start();
+                .redirectErrorStream(true);
     }
 
-    static ProcessRef toProcessRef(Process process) {
-        return ProcessRef.of(process.pid()).orElse(new ProcessRef(process.pid(), 0, ""));
+    static ProcessRef toProcessRef(long pid) {
+        return ProcessRef.of(pid).orElse(new ProcessRef(pid, 0, ""));
     }
 
-    public static void recordProcessStart(ClusterDir dir, String node, Process process) throws IOException {
-        ProcessRef ref = toProcessRef(process);
+    public static void recordProcessStart(ClusterDir dir, String node, long pid) throws IOException {
+        ProcessRef ref = toProcessRef(pid);
         long nowMs = System.currentTimeMillis();
         dir.write(
                 node,

@@ -1,6 +1,7 @@
 package kvctl.cluster.process;
 
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -162,6 +163,14 @@ public final class NodeStartupCoordinator {
         Endpoints endpoints = dir.endpoints();
         Poll.CheckedSupplier<Boolean, IOException> poll = () -> {
             throwIfAnyNodeExited();
+            // A survey costs far more CPU time than a connection attempt, and the starting nodes need that time.
+            if (progress.elapsedMs() < waitMs
+                    && !processes.isEmpty()
+                    && processes.keySet().stream()
+                            .noneMatch(node -> ListeningProcess.acceptsConnections(
+                                    new InetSocketAddress(node.host(), node.port())))) {
+                return false;
+            }
             Survey survey = Survey.of(dir, endpoints.nodes(), STATUS_TIMEOUT_MS);
             reportProgress(survey);
             if (isDone.test(survey)) {

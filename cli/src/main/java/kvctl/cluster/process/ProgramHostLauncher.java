@@ -82,7 +82,8 @@ final class ProgramHostLauncher {
         ProcessBuilder builder = Platform.CURRENT.isolate(Platform.Isolation.DETACHED, jvmCommand);
         builder.command().addAll(main);
         builder.command().add(dir.root().toAbsolutePath().toString());
-        ProcessRef process = NodeLauncher.toProcessRef(NodeLauncher.start(builder, hostDir.jvmOutputFile()));
+        ProcessRef process = NodeLauncher.toProcessRef(
+                NodeLauncher.configure(builder, hostDir.jvmOutputFile()).start().pid());
         hostDir.recordHostProcess(process);
         return process;
     }

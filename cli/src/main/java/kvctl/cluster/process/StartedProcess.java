@@ -12,12 +12,8 @@ public interface StartedProcess {
      */
     OptionalInt awaitExitCode(long waitMs);
 
-    /** A node process that is a direct child of this JVM. */
-    record ChildProcess(Process process) implements StartedProcess {
-        @Override
-        public long pid() {
-            return process.pid();
-        }
+    /** A node whose exit code is that of a child process of this JVM. */
+    record ChildProcess(long pid, Process process) implements StartedProcess {
 
         @Override
         public OptionalInt awaitExitCode(long waitMs) {

@@ -7,6 +7,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TerminalSettings;
@@ -64,12 +65,16 @@ public final class Repl {
     private final boolean dumb;
     private final ReplSettings settings;
     private final ReplClusterPoller poller;
-    private final CommandLine root;
+
+    /** The tree of all commands. It takes longer than the rest of the startup, so it is built behind the first prompt. */
+    private @Nullable CommandLine root;
+
     private final LineReaderImpl reader;
     private final MetaCommands metaCommands;
     private final ArrayDeque<String> pendingNotices = new ArrayDeque<>();
     private @Nullable AutosuggestionWidgets suggestions;
     private @Nullable HistorySearch historySearch;
+    private @Nullable ReplCompleter completer;
     private long noticeWindowStartNs;
     private int noticesShown;
     private volatile boolean stopRequested;
@@ -84,7 +89,7 @@ public final class Repl {
         this.terminal = terminal;
         this.dumb = terminal.getType().startsWith(Terminal.TYPE_DUMB);
         this.poller = new ReplClusterPoller(shell.console().env(), shell.baseSettings(), this::onClusterStatusPolled);
-        this.root = commands.commandTree();
+
         this.reader = createLineReader();
         this.metaCommands = new MetaCommands(shell, this, commands);
         shell.enterReplMode();
@@ -118,6 +123,11 @@ public final class Repl {
         }
     }
 
+    /** Runs the REPL on the given terminal, without handling signals. */
+    public static int run(Shell shell, CommandRunner commands, Terminal terminal) {
+        return new Repl(shell, commands, terminal).runLoop();
+    }
+
     /** Stops the REPL as if the user had quit. May be called from any thread, even while a command is running. */
     private void requestStop() {
         stopRequested = true;
@@ -129,13 +139,27 @@ public final class Repl {
         }
     }
 
+    private synchronized CommandLine root() {
+        if (root == null) {
+            root = commands.commandTree();
+        }
+        return root;
+    }
+
+    private ReplCompleter completer() {
+        if (completer == null) {
+            completer = new ReplCompleter(shell, root(), poller);
+        }
+        return completer;
+    }
+
     private LineReaderImpl createLineReader() {
         LineReaderBuilder builder = LineReaderBuilder.builder()
                 .terminal(terminal)
                 .appName("kvctl")
                 .parser(new ReplParser())
                 .history(new CommandHistory())
-                .completer(new ReplCompleter(shell, root, poller))
+                .completer((lineReader, line, candidates) -> completer().complete(lineReader, line, candidates))
                 .option(LineReader.Option.DISABLE_EVENT_EXPANSION, true)
                 .option(LineReader.Option.HISTORY_IGNORE_SPACE, true)
                 .option(LineReader.Option.HISTORY_IGNORE_DUPS, true)
@@ -146,7 +170,7 @@ public final class Repl {
                 .variable(LineReader.HISTORY_SIZE, MAX_HISTORY_LINES)
                 .variable(LineReader.BELL_STYLE, "none");
         if (!dumb && shell.console().usesColorOnStdout()) {
-            builder.highlighter(new ReplHighlighter(root));
+            builder.highlighter(new ReplHighlighter(this::root));
         }
         Path history = createHistoryFile();
         if (history != null) {
@@ -227,6 +251,7 @@ public final class Repl {
         setSuggestionsEnabled(settings.isOn("suggest"));
         poller.awaitFirstResult(FIRST_POLL_TIMEOUT_MS);
         printBanner();
+        CompletableFuture.runAsync(this::root);
         // The SIGINT handler stays installed for the whole session, because a Ctrl-C between the prompt and a command
         // must not terminate the REPL and the nodes that it started.
         Terminal.SignalHandler previousHandler = terminal.handle(Terminal.Signal.INT, signal -> cancelRunningCommand());
@@ -448,7 +473,7 @@ public final class Repl {
 
     /** Returns the line with aliases and upper-case command names replaced by the canonical names. */
     String expandAliases(String text) {
-        return CommandAliases.replaceSynonyms(commands, CommandAliases.canonicalize(root, text));
+        return CommandAliases.replaceSynonyms(commands, CommandAliases.canonicalize(root(), text));
     }
 
     /** Runs a regular (non-backslash) command, prints its timing if that is enabled, and returns its exit code. */

@@ -2,6 +2,7 @@ package kvctl.cli.command.repl;
 
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Supplier;
 import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.syntax.CommandReader;
 import kvctl.cli.core.syntax.CommandSynonyms;
@@ -25,14 +26,17 @@ final class ReplHighlighter implements Highlighter {
     private static final AttributedStyle QUOTED_STYLE = AttributedStyle.DEFAULT.foreground(AttributedStyle.GREEN);
     private static final AttributedStyle COMMENT_STYLE = AttributedStyle.DEFAULT.faint();
 
-    private final CommandLine root;
+    private final Supplier<CommandLine> root;
 
-    ReplHighlighter(CommandLine root) {
+    ReplHighlighter(Supplier<CommandLine> root) {
         this.root = root;
     }
 
     @Override
     public AttributedString highlight(LineReader reader, String buffer) {
+        if (buffer.isEmpty()) {
+            return AttributedString.EMPTY; // The first prompt must not wait for the command tree.
+        }
         AttributedStyle[] styles = new AttributedStyle[buffer.length()];
         for (CommandReader.ParsedCommand each : CommandReader.readAll(buffer)) {
             AttributedStyle[] commandStyles = computeStyles(each);
@@ -49,7 +53,7 @@ final class ReplHighlighter implements Highlighter {
         Tokenizer.TokenizedLine line = typed.parsed();
         int length = typed.text().length();
         AttributedStyle[] styles = new AttributedStyle[length];
-        CommandLine command = root;
+        CommandLine command = root.get();
         boolean inArgs = false;
         List<Tokenizer.Token> tokens = line.tokens();
         int prefixTokens = PastedPromptDetector.countPastedPrefixTokens(line.args());

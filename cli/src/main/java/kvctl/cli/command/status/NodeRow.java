@@ -44,7 +44,7 @@ record NodeRow(
             commit += replica.commitIndex();
             applied += replica.lastApplied();
             ClusterView.Node leader = view.leader(replica.groupId());
-            if (node.equals(leader)) {
+            if (leader != null && leader.info().nodeId() == place.nodeId()) {
                 groupsLed++;
             } else if (leader != null) {
                 lag += Math.max(0, leader.replica(replica.groupId()).commitIndex() - replica.lastApplied());

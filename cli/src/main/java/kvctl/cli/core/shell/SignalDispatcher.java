@@ -164,7 +164,7 @@ public final class SignalDispatcher implements SignalHandler {
     public static void exit(int code) {
         Signal signal = SIGNALS_BY_EXIT_CODE.get(code);
         try {
-            Platform.CURRENT.closeConsole();
+            Platform.CURRENT.prepareExit();
             if (signal != null) {
                 // Signal.raise refuses a signal that has its default action.
                 Signal.handle(signal, SIG_DFL);

@@ -104,7 +104,7 @@ final class ExternalProgramSupervisor {
         ExternalProgramSupervisor run =
                 new ExternalProgramSupervisor(dir, topology, node, hostValues, host, hasRunFile);
         if (hasRunFile) {
-            NodeLauncher.recordProcessStart(dir, node.name(), run.process);
+            NodeLauncher.recordProcessStart(dir, node.name(), run.process.pid());
         }
         run.startThreads(topology.program().startMs());
         return run;

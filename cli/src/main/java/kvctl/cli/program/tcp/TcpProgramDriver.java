@@ -15,6 +15,7 @@ import kvctl.cli.program.host.ExternalProgramDriver;
 import kvctl.cli.program.host.ExternalProgramHost;
 import kvctl.cli.program.host.ExternalProgramNode;
 import kvctl.cli.program.tcp.ConnectionPool.FailureReason;
+import kvctl.cluster.process.ListeningProcess;
 import kvctl.node.fault.FaultRegistry;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.node.topology.Program;
@@ -143,7 +144,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
             long startMs,
             long timeoutMs)
             throws InterruptedException {
-        for (int polls = 1; !PortProbe.acceptsConnections(address); polls++) {
+        for (int polls = 1; !ListeningProcess.acceptsConnections(address); polls++) {
             String terminationReason =
                     polls % POLLS_PER_EXPOSURE_CHECK == 0 ? findReasonToTerminate(programNode) : null;
             if (terminationReason != null

@@ -34,6 +34,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
 
 /** Tests the REPL on an in-memory dumb terminal. {@code ReplIT} tests it on a real terminal. */
 final class ReplTest {
@@ -569,7 +570,8 @@ final class ReplTest {
     @Test
     void highlighterDoesNotChangeText() {
         Shell shell = new Shell(new TestConsole().console(), GlobalSettings.fromEnvironment(Map.of()));
-        ReplHighlighter highlighter = new ReplHighlighter(new CommandDispatcher(shell).commandTree());
+        CommandLine root = new CommandDispatcher(shell).commandTree();
+        ReplHighlighter highlighter = new ReplHighlighter(() -> root);
         for (String text : List.of(
                 "1. kvctl get a\n\\timing",
                 "delete a # b\nget 'b\nc'\n",
