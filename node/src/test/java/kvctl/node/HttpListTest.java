@@ -20,14 +20,18 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import kvctl.client.KvClient;
+import kvctl.client.Scan;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.memory.MemoryBudget.Share;
 import kvctl.node.memory.MemoryShare;
+import kvctl.protocol.Freshness;
 import kvctl.protocol.Limits;
+import kvctl.protocol.Response;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -35,6 +39,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests {@code /v1/keys} on n1. Group g1 is on n1, and group g2 is on n2. */
@@ -132,6 +137,42 @@ final class HttpListTest {
         }
     }
 
+    @ParameterizedTest
+    @EnumSource(Freshness.Level.class)
+    @Tag("slow")
+    void scansAndListsAreCompleteAndListsMergeShardsWithEveryDefaultLevel(
+            Freshness.Level level, @TempDir Path otherDirectory) throws Exception {
+        String settings = TestCluster.STABLE_LEADER_SETTINGS + "\nanswer_within: 60s\nread: "
+                + level.name().toLowerCase(Locale.ROOT);
+        try (TestCluster single = new TestCluster(otherDirectory, 1, "{ g1: [n1] }", settings).startAll();
+                KvClient writer = single.createClient(60_000)) {
+            SplittableRandom random = new SplittableRandom(1);
+            Map<byte[], byte[]> expected = new TreeMap<>(Arrays::compareUnsigned);
+            while (expected.size() < 40) {
+                expected.put(randomBytes(random, "k"), randomBytes(random, ""));
+            }
+            expected.forEach(writer::put);
+            assertItemsEqual(expected, itemsOf(listPages(single, "limit=10")));
+            String metrics = HttpRetries.sendForStatusAndBody(
+                    HTTP,
+                    HttpRequest.newBuilder(URI.create("http://" + single.node(1).address() + "/metrics")));
+            assertThat(metrics.lines()
+                            .filter(line -> line.startsWith("kvctl_requests_total{kind=\"scan\""))
+                            .mapToLong(line -> Long.parseLong(line.substring(line.lastIndexOf(' ') + 1)))
+                            .sum())
+                    .as("scans for four pages")
+                    .isBetween(4L, 16L);
+            List<byte[]> scanned = new ArrayList<>();
+            Scan scan = writer.scan(new byte[0], new byte[0], Long.MAX_VALUE);
+            for (List<Response.Row> rows = scan.next().join();
+                    !rows.isEmpty();
+                    rows = scan.next().join()) {
+                rows.forEach(row -> scanned.add(row.key()));
+            }
+            assertThat(scanned).containsExactlyElementsOf(expected.keySet());
+        }
+    }
+
     @Test
     void itemsHaveVersionsAndTtlsUnlessOnlyKeysAreRequested() throws Exception {
         long version = client.put("meta/lasting", "1").version();
@@ -213,8 +254,12 @@ final class HttpListTest {
                 waiting.add(new RawClient(broken.node(1)));
                 waiting.get(i).sendBytes(TestCluster.utf8Bytes("GET /v1/keys HTTP/1.0\r\n\r\n"));
             }
-            MemoryShare requests = broken.memoryBudget(1).share(Share.GATEWAY_REQUESTS);
-            await().until(() -> requests.usedBytes() > 10 << 20);
+            // This hash tag belongs to g1.
+            for (int i = 0; i < 5; i++) {
+                assertThat(HttpRetries.sendForStatusAndBody(
+                                HTTP, listRequest(broken, "prefix=%7Bb%7D").timeout(Duration.ofSeconds(12))))
+                        .startsWith("200 ");
+            }
 
             // The key belongs to g1.
             URI uri = URI.create("http://" + broken.node(1).address() + "/v1/kv/b");

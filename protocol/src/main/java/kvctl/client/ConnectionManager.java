@@ -163,8 +163,9 @@ final class ConnectionManager {
         }
         watermarks = watermarks == null ? new Seen[map.shardGroups().length] : watermarks;
         watermarks[result.shardId()] = sessionWatermark(result.shardId()).advanceWatermark(result);
-        if (request.op() == Op.SCAN && result.response() instanceof Response.MergedPage page) {
-            List<Integer> shardIds = ((Request.MergedScan) request).shardIds();
+        Request read = request instanceof Request.ReadAs wrapper ? wrapper.read() : request;
+        if (read.op() == Op.SCAN && result.response() instanceof Response.MergedPage page) {
+            List<Integer> shardIds = ((Request.MergedScan) read).shardIds();
             for (int i = 0; i < shardIds.size(); i++) {
                 watermarks[shardIds.get(i)] = sessionWatermark(shardIds.get(i))
                         .advanceTo(page.shardVersions().get(i));

@@ -84,6 +84,9 @@ final class ScanMerger {
         /** Whether the row with the key {@link #from} was evicted from the buffer. */
         boolean hasEvicted;
 
+        /** Whether merged pages state their read level, which older releases reject and only a weaker default needs. */
+        boolean statesReadLevel;
+
         Cursor(List<Integer> shardIds, byte[] from) {
             this.shardIds = shardIds;
             this.from = from;
@@ -249,17 +252,23 @@ final class ScanMerger {
         Request request = new Request.MergedScan(cursor.shardIds, prefix, cursor.from, rows);
         Call.Builder builder = new Call.Builder("scan", tag -> request);
         builder.shardId = cursor.shardIds.get(0);
+        builder.reads = cursor.statesReadLevel ? client.calls.reads : null;
         return client.calls.startCallIfDecodable(request, builder);
     }
 
     /**
      * Falls back to smaller pages or to single shards for a node of an older release. A node whose default reads are not
-     * linearizable cannot merge shards either.
+     * linearizable merges shards only for a scan that is explicitly linearizable.
      */
     private synchronized void fallBackOrRethrow(Cursor cursor, int requestedRows, KvException failure) {
         boolean isBadRequest = failure.code() == KvException.Code.BAD_REQUEST;
         if (isBadRequest && requestedRows > Limits.MAX_PAGE_ROWS) {
             canUseBulkPages = false;
+        } else if (isBadRequest
+                && cursor.shardIds.size() > 1
+                && client.calls.reads != null
+                && !cursor.statesReadLevel) {
+            cursor.statesReadLevel = true;
         } else if (cursor.shardIds.size() > 1 && (isBadRequest || failure.code() == KvException.Code.CONFLICT)) {
             cursors.remove(cursor);
             cursor.shardIds.forEach(shardId -> cursors.add(new Cursor(List.of(shardId), cursor.from)));

@@ -93,6 +93,9 @@ public record Hello(
     @Internal
     public static final int PLACEMENT_DETAILS_VERSION = 12;
 
+    /** The first version in which a merged scan can override the default read level. */
+    static final int EXPLICIT_MERGED_SCAN_VERSION = 12;
+
     /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;
 

@@ -344,11 +344,16 @@ public sealed interface Request {
         }
     }
 
-    /** Wraps a {@link Get}, {@link Scan} or {@link ReadView} with an explicit consistency requirement. */
+    /** Wraps a {@link Get}, a scan or a {@link ReadView} with an explicit consistency requirement. */
     record ReadAs(Request read, Freshness freshness) implements Request {
         @Override
         public int payloadBytes() {
             return read.payloadBytes();
+        }
+
+        @Override
+        public int leastVersion() {
+            return read instanceof MergedScan ? Hello.EXPLICIT_MERGED_SCAN_VERSION : read.leastVersion();
         }
     }
 

@@ -311,7 +311,7 @@ final class RequestCodec {
         Freshness freshness = new Freshness(level, in.bool(), in.varint(), in.varint());
         int kind = in.u8();
         Op op = Op.fromWireCode(kind);
-        if (kind != READ_SNAPSHOT && (op == null || op.writes())) {
+        if (kind != READ_SNAPSHOT && kind != MERGED_SCAN && (op == null || op.writes())) {
             throw new ProtocolException("a request of kind " + kind + " is not a read");
         }
         return new Request.ReadAs(read(kind, in), freshness);

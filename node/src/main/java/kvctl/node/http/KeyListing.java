@@ -3,6 +3,7 @@ package kvctl.node.http;
 import io.netty.channel.Channel;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -35,6 +36,9 @@ final class KeyListing {
     /** A page ends with the batch of rows that reaches the target size, and a batch is at most the scan's buffer. */
     private static final int RESERVED_BYTES = Limits.TARGET_PAGE_BYTES + EmbeddedClients.MAX_SCAN_BUFFER_BYTES;
 
+    /** The heap of a list that waits for its shards or for memory. */
+    static final int WAITING_BYTES = 4 * Limits.MAX_KEY_BYTES;
+
     private final ListRequest request;
     private final Gateway gateway;
     private final Channel channel;
@@ -59,12 +63,22 @@ final class KeyListing {
                 .thenAccept(respond)
                 // The page now counts towards the budget for responses.
                 .whenComplete((ignored, failure) -> reservation.release());
-        gateway.memory()
-                .reserveForList(
-                        RESERVED_BYTES,
-                        onGranted,
-                        () -> respond.accept(
-                                unavailableReply("Too many lists or large requests are being processed.")));
+        Runnable onRejected =
+                () -> respond.accept(unavailableReply("Too many lists or large requests are being processed."));
+        listing.awaitShards().whenComplete((ignored, failure) -> {
+            if (failure == null) {
+                gateway.memory().reserveForList(RESERVED_BYTES, onGranted, onRejected);
+            } else {
+                respond.accept(toErrorReply(failure));
+            }
+        });
+    }
+
+    /** Scans past the last possible key, so that a list waits for an unavailable group before it holds any memory. */
+    private CompletableFuture<?> awaitShards() {
+        byte[] end = Arrays.copyOf(request.prefix(), Limits.MAX_KEY_BYTES + 1);
+        Arrays.fill(end, request.prefix().length, end.length, (byte) 0xff);
+        return client.scan(request.prefix(), end, 1).next();
     }
 
     private CompletableFuture<HttpReply> readPage() {
