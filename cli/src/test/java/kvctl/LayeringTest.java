@@ -189,7 +189,8 @@ final class LayeringTest {
     @ArchTest
     static final ArchRule onlyNodeAndProgramHostUseNetty = noClasses()
             .that()
-            .resideOutsideOfPackages("kvctl.node..", "kvctl.cli.program.host", "kvctl.cli.program.tcp")
+            .resideOutsideOfPackages(
+                    "kvctl.node..", "kvctl.cli.program.host", "kvctl.cli.program.tcp", "kvctl.cli.ui.web")
             .should()
             .dependOnClassesThat()
             .resideInAPackage(NETTY)

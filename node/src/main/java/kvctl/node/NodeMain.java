@@ -74,9 +74,9 @@ public final class NodeMain {
     }
 
     /**
-     * Initializes a process that hosts external programs instead of a node. Its log goes to standard error.
+     * Initializes a process that uses Netty but is not a node. Its log goes to standard error.
      */
-    public static void initExternalProgramHost() {
+    public static void initNettyAndLogging() {
         speedUpNettyStartup();
         NodeLogging.configureStandardError();
     }

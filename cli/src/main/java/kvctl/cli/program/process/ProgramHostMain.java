@@ -64,7 +64,7 @@ public final class ProgramHostMain {
      */
     public static void main(String[] args) throws IOException {
         Locale.setDefault(Locale.ROOT); // Other programs parse the output, so it must not depend on the locale.
-        NodeMain.initExternalProgramHost();
+        NodeMain.initNettyAndLogging();
         ProgramHostMain main = new ProgramHostMain(
                 new ClusterDir(Path.of(Platform.CURRENT.recoverArguments(ProgramHostMain.class, args)[0])));
         Runtime.getRuntime().addShutdownHook(new Thread(main::shutdown, "stage-exit"));

@@ -1,73 +1,62 @@
 package kvctl.cli.ui.web;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.UTF_8;
-
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.handler.codec.http.DefaultHttpResponse;
+import io.netty.handler.codec.http.HttpHeaders;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpVersion;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.SocketChannel;
-import java.util.LinkedHashMap;
-import java.util.Map;
+import java.io.InterruptedIOException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.Date;
 
 /**
- * A complete HTTP request and the connection for its response, which is closed afterwards. Writes block, and
- * interrupting the writing thread closes the connection.
+ * A complete HTTP request and the connection for its response, which is closed afterwards. Writes block until they are
+ * sent or the thread is interrupted.
  */
-final class HttpExchange {
-    /** Limits the direct buffer that the JDK keeps for each writing thread. */
+record HttpExchange(Channel channel, Head head, byte[] body, boolean isBodyTruncated, HttpHeaders responseHeaders) {
+    /** Limits the direct memory of a client that does not read. */
     private static final int MAX_WRITE_BYTES = 16 << 10;
 
-    private final SocketChannel channel;
-    private final HttpRequestHead head;
-    private final byte[] body;
-    private final Map<String, String> responseHeaders = new LinkedHashMap<>();
-
-    HttpExchange(SocketChannel channel, HttpRequestHead head, byte[] body) {
-        this.channel = channel;
-        this.head = head;
-        this.body = body;
-    }
-
-    HttpRequestHead head() {
-        return head;
-    }
-
-    /** Returns the request's body. A body that is shorter than the content length was truncated to the limit. */
-    byte[] body() {
-        return body;
-    }
-
-    void setResponseHeader(String name, String value) {
-        responseHeaders.put(name, value);
-    }
+    /** The method, the decoded path without the query, and the headers of a request. */
+    record Head(String method, String path, HttpHeaders headers) {}
 
     void respond(int status, String type, byte[] content) throws IOException {
-        setResponseHeader("Content-Length", Integer.toString(content.length));
+        responseHeaders.set("Content-Length", content.length);
         beginResponse(status, type);
-        if (!head.method().equals("HEAD")) {
-            write(content);
-        }
+        write(head.method().equals("HEAD") ? new byte[0] : content);
     }
 
     void respondWithText(int status, String text) throws IOException {
-        respond(status, "text/plain", text.getBytes(UTF_8));
+        respond(status, "text/plain", text.getBytes(StandardCharsets.UTF_8));
     }
 
     /** Sends the status and headers of a response whose content ends when the connection is closed. */
     void beginResponse(int status, String type) throws IOException {
-        write(formatResponseHead(status, type, responseHeaders).getBytes(ISO_8859_1));
-    }
-
-    static String formatResponseHead(int status, String type, Map<String, String> headers) {
-        // The reason phrase after the status code is optional, but the space before it is not.
-        StringBuilder text = new StringBuilder("HTTP/1.1 " + status + " \r\nConnection: close\r\n");
-        headers.forEach((name, value) -> text.append(name + ": " + value + "\r\n"));
-        return text + "Content-Type: " + type + "; charset=utf-8\r\n\r\n";
+        responseHeaders
+                .set("Connection", "close")
+                .set("Date", Date.from(Instant.now()))
+                .set("Content-Type", type + "; charset=utf-8");
+        send(new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.valueOf(status), responseHeaders));
     }
 
     void write(byte[] bytes) throws IOException {
-        for (int offset = 0; offset < bytes.length; ) {
-            offset += channel.write(ByteBuffer.wrap(bytes, offset, Math.min(MAX_WRITE_BYTES, bytes.length - offset)));
+        for (int offset = 0; offset < bytes.length; offset += MAX_WRITE_BYTES) {
+            send(Unpooled.wrappedBuffer(bytes, offset, Math.min(MAX_WRITE_BYTES, bytes.length - offset)));
+        }
+    }
+
+    private void send(Object message) throws IOException {
+        try {
+            if (!channel.isActive() || !channel.writeAndFlush(message).await().isSuccess()) {
+                throw new ClosedChannelException();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException();
         }
     }
 }

@@ -1,32 +1,51 @@
 package kvctl.cli.ui.web;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.SocketChannel;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.handler.codec.TooLongFrameException;
+import io.netty.handler.codec.http.DefaultHttpHeaders;
+import io.netty.handler.codec.http.HttpContent;
+import io.netty.handler.codec.http.HttpDecoderConfig;
+import io.netty.handler.codec.http.HttpObject;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpRequestDecoder;
+import io.netty.handler.codec.http.HttpResponseEncoder;
+import io.netty.handler.codec.http.HttpServerExpectContinueHandler;
+import io.netty.handler.codec.http.HttpUtil;
+import io.netty.handler.codec.http.LastHttpContent;
+import io.netty.util.AsciiString;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import io.netty.util.concurrent.Future;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ProtocolException;
-import java.net.StandardSocketOptions;
-import java.nio.ByteBuffer;
-import java.nio.channels.ClosedSelectorException;
-import java.nio.channels.SelectionKey;
-import java.nio.channels.Selector;
-import java.nio.channels.ServerSocketChannel;
-import java.nio.channels.SocketChannel;
+import java.net.URI;
+import java.net.URISyntaxException;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import kvctl.node.NodeMain;
 
 /**
  * Accepts HTTP connections and reads one request from each, with limits on the size, duration and number of unfinished
- * requests (HAZARDS A1). The JDK's server cannot limit them by address, and blocks a thread for each.
+ * requests (HAZARDS A1).
  *
  * <p>One thread reads all requests without blocking, and passes each complete one to an executor. When too many are
  * unfinished, it closes the oldest connection of the address that has the most. A class behind one address can
@@ -37,7 +56,7 @@ final class HttpListener implements AutoCloseable {
     private static final int MAX_HEAD_BYTES = 16 << 10;
 
     private static final int BACKLOG = 1024;
-    private static final long SELECT_TIMEOUT_MS = 250;
+    private static final int MAX_HEADERS = 200;
 
     /**
      * The limits of a listener.
@@ -53,14 +72,18 @@ final class HttpListener implements AutoCloseable {
         void handle(HttpExchange exchange) throws IOException;
     }
 
+    static {
+        NodeMain.initNettyAndLogging();
+    }
+
     private final Limits limits;
     private final Executor executor;
     private final Handler handler;
-    private final Selector selector = Selector.open();
-    private final ServerSocketChannel server = ServerSocketChannel.open();
+    private final EventLoopGroup eventLoop = new MultiThreadIoEventLoopGroup(
+            1, new DefaultThreadFactory("kvctl-http-listener", true), NioIoHandler.newFactory());
+    private final Channel server;
 
-    // These fields are confined to the listener's thread. The requests are ordered by age, oldest first.
-    private final ByteBuffer readBuffer = ByteBuffer.allocate(MAX_HEAD_BYTES);
+    // These fields are confined to the event loop. The requests are ordered by age, oldest first.
     private final Set<UnfinishedRequest> unfinished = new LinkedHashSet<>();
     private final Map<InetAddress, Integer> countsByAddress = new HashMap<>();
 
@@ -69,188 +92,166 @@ final class HttpListener implements AutoCloseable {
         this.limits = limits;
         this.executor = executor;
         this.handler = handler;
-        try {
-            server.bind(address, BACKLOG).configureBlocking(false).register(selector, SelectionKey.OP_ACCEPT);
-        } catch (IOException e) {
+        ChannelFuture binding = new ServerBootstrap()
+                .group(eventLoop)
+                .channel(NioServerSocketChannel.class)
+                .option(ChannelOption.SO_BACKLOG, BACKLOG)
+                .option(ChannelOption.AUTO_READ, false)
+                .childHandler(new ChannelInitializer<SocketChannel>() {
+                    @Override
+                    protected void initChannel(SocketChannel channel) {
+                        accept(channel);
+                    }
+                })
+                .bind(address)
+                .awaitUninterruptibly();
+        server = binding.channel();
+        if (!binding.isSuccess()) {
             close();
-            throw e;
+            throw binding.cause() instanceof IOException cause ? cause : new IOException(binding.cause());
         }
     }
 
     void start() {
-        Thread thread = new Thread(this::run, "kvctl-http-listener");
-        thread.setDaemon(true);
-        thread.start();
+        server.config().setAutoRead(true);
     }
 
     int port() {
-        return server.socket().getLocalPort();
+        return ((InetSocketAddress) server.localAddress()).getPort();
     }
 
-    private void run() {
-        try {
-            while (true) {
-                selector.select(this::onReady, SELECT_TIMEOUT_MS);
-                while (!unfinished.isEmpty() && unfinished.iterator().next().hasTimedOut()) {
-                    unfinished.iterator().next().close();
-                }
-            }
-        } catch (IOException | ClosedSelectorException e) {
-            List.copyOf(unfinished).forEach(UnfinishedRequest::close);
-        }
-    }
-
-    private void onReady(SelectionKey key) {
-        if (!(key.attachment() instanceof UnfinishedRequest request)) {
-            accept();
-            return;
-        }
-        try {
-            request.read();
-        } catch (IOException | RuntimeException e) {
-            request.close(); // No request may end the thread that serves all others.
-        }
-    }
-
-    private void accept() {
-        SocketChannel channel;
-        try {
-            channel = server.accept();
-        } catch (IOException e) {
-            evictFromBusiestAddress(); // The process is probably out of file descriptors.
-            return;
-        }
-        if (channel == null) {
-            return;
-        }
+    private void accept(SocketChannel channel) {
         UnfinishedRequest request = new UnfinishedRequest(channel);
+        channel.config().setAllowHalfClosure(true);
+        channel.pipeline()
+                .addLast(
+                        new RequestDecoder(),
+                        new HttpResponseEncoder(),
+                        new HttpServerExpectContinueHandler(),
+                        request);
         unfinished.add(request);
         countsByAddress.merge(request.address, 1, Integer::sum);
-        try {
-            channel.setOption(StandardSocketOptions.TCP_NODELAY, true); // Server-sent events are small and frequent.
-            channel.configureBlocking(false).register(selector, SelectionKey.OP_READ, request);
-        } catch (IOException | ClosedSelectorException e) {
-            request.close();
-        }
+        channel.closeFuture().addListener(closed -> request.untrack());
         if (unfinished.size() > limits.maxUnfinished()) {
-            evictFromBusiestAddress();
-        }
-    }
-
-    private void evictFromBusiestAddress() {
-        if (!unfinished.isEmpty()) {
             // Of several addresses with equally many connections, the one with the oldest connection is chosen.
             Collections.max(unfinished, Comparator.comparingInt(each -> countsByAddress.get(each.address)))
+                    .channel
                     .close();
         }
     }
 
-    private void respond(SocketChannel channel, HttpExchange exchange) {
-        try (channel) {
-            handler.handle(exchange);
-        } catch (IOException | RuntimeException e) {
-            // The browser sees the closed connection. A request must not be able to print to the owner's terminal.
-        }
-    }
-
-    /** Releases the port and closes the unfinished requests. The others belong to the executor. */
+    /** Releases the port and closes all connections. */
     @Override
     public void close() {
-        try (server) {
-            selector.close();
-        } catch (IOException e) {
-            // The listener is being discarded, so a failure to close it does not matter.
+        eventLoop.shutdownGracefully(0, 1, TimeUnit.SECONDS).awaitUninterruptibly();
+    }
+
+    /** Also limits the number of headers, each of which takes far more memory than its bytes. */
+    private static final class RequestDecoder extends HttpRequestDecoder {
+        private int headerCount;
+
+        RequestDecoder() {
+            super(new HttpDecoderConfig().setMaxHeaderSize(MAX_HEAD_BYTES));
+        }
+
+        @Override
+        protected AsciiString splitHeaderName(byte[] line, int start, int length) {
+            if (++headerCount > MAX_HEADERS) {
+                throw new TooLongFrameException();
+            }
+            return super.splitHeaderName(line, start, length);
         }
     }
 
-    /** A connection whose request is being read. It keeps only raw bytes, because parsed headers take more memory. */
-    private final class UnfinishedRequest {
+    /** A connection whose request is being read. */
+    private final class UnfinishedRequest extends SimpleChannelInboundHandler<HttpObject> {
         private final SocketChannel channel;
         private final InetAddress address;
-        private final long acceptedAtNs = System.nanoTime();
-        private final ByteArrayOutputStream head = new ByteArrayOutputStream();
+        private final Future<?> timeout;
         private final ByteArrayOutputStream body = new ByteArrayOutputStream();
-
-        /** The last two bytes of the head, not counting carriage returns. */
-        private short headEnd;
-
-        /** The bytes of the body that have not arrived yet, or -1 while the head is incomplete. */
-        private int missingBodyBytes = -1;
-
-        private boolean isRejected;
+        private HttpExchange.Head head = new HttpExchange.Head("", "", new DefaultHttpHeaders());
+        private long bodyBytes;
 
         UnfinishedRequest(SocketChannel channel) {
             this.channel = channel;
-            this.address = channel.socket().getInetAddress();
+            this.address = channel.remoteAddress().getAddress();
+            this.timeout =
+                    channel.eventLoop().schedule(() -> channel.close(), limits.timeoutMs(), TimeUnit.MILLISECONDS);
         }
 
-        boolean hasTimedOut() {
-            return System.nanoTime() - acceptedAtNs > TimeUnit.MILLISECONDS.toNanos(limits.timeoutMs());
-        }
-
-        void read() throws IOException {
-            if (channel.read(readBuffer.clear()) < 0) {
-                close();
+        @Override
+        protected void channelRead0(ChannelHandlerContext ctx, HttpObject part) throws IOException, URISyntaxException {
+            if (channel.isOutputShutdown() || !unfinished.contains(this)) {
                 return;
-            }
-            readBuffer.flip();
-            while (!isRejected && missingBodyBytes < 0 && readBuffer.hasRemaining()) {
-                appendToHead(readBuffer.get());
-            }
-            if (missingBodyBytes < 0) {
-                return;
-            }
-            int count = Math.min(missingBodyBytes, readBuffer.remaining());
-            body.write(readBuffer.array(), readBuffer.position(), Math.min(count, limits.maxBodyBytes() - body.size()));
-            missingBodyBytes -= count;
-            if (missingBodyBytes == 0) {
-                HttpExchange exchange = new HttpExchange(channel, parseHead(), body.toByteArray());
-                channel.keyFor(selector).cancel();
-                channel.configureBlocking(true);
-                executor.execute(() -> respond(channel, exchange));
-                untrack();
-            }
-        }
-
-        private void appendToHead(byte next) throws IOException {
-            if (head.size() == MAX_HEAD_BYTES) {
-                reject(431, "The request's headers are too large. Delete the browser's cookies for this host.");
-                return;
-            }
-            head.write(next);
-            headEnd = next == '\r' ? headEnd : (short) (headEnd << 8 | (next & 0xff));
-            if (headEnd == ('\n' << 8 | '\n')) {
-                try {
-                    missingBodyBytes = parseHead().contentLength();
-                } catch (ProtocolException e) {
-                    reject(400, e.getMessage());
+            } else if (part.decoderResult().isFailure()) {
+                exceptionCaught(ctx, part.decoderResult().cause());
+            } else if (part instanceof HttpRequest request) {
+                if (HttpUtil.getContentLength(request, 0L) > Integer.MAX_VALUE) {
+                    throw new IOException("the body is too long");
+                }
+                head = new HttpExchange.Head(
+                        request.method().name(),
+                        Objects.toString(new URI(request.uri()).getPath(), ""),
+                        request.headers());
+            } else if (part instanceof HttpContent chunk) {
+                bodyBytes += chunk.content().readableBytes();
+                chunk.content().readBytes(body, (int) Math.min(bodyBytes, limits.maxBodyBytes()) - body.size());
+                if (part instanceof LastHttpContent) {
+                    untrack();
+                    channel.config().setAutoRead(false);
+                    executor.execute(this::respond);
                 }
             }
         }
 
-        private HttpRequestHead parseHead() throws ProtocolException {
-            return HttpRequestHead.parse(head.toString(ISO_8859_1));
+        private HttpExchange toExchange() {
+            return new HttpExchange(
+                    channel, head, body.toByteArray(), bodyBytes > body.size(), new DefaultHttpHeaders());
         }
 
-        /** Sends an error. Further input is discarded, because closing now could reset the connection and lose it. */
-        private void reject(int status, String reason) throws IOException {
-            isRejected = true;
-            channel.write(ISO_8859_1.encode(HttpExchange.formatResponseHead(status, "text/plain", Map.of()) + reason));
-            channel.shutdownOutput();
-        }
-
-        private void untrack() {
-            if (unfinished.remove(this)) {
-                countsByAddress.compute(address, (key, count) -> count == 1 ? null : count - 1);
+        private void respond() {
+            try {
+                handler.handle(toExchange());
+            } catch (IOException | RuntimeException e) {
+                // The browser sees the closed connection. A request must not be able to print to the owner's terminal.
+            } finally {
+                channel.close();
             }
         }
 
-        void close() {
-            untrack();
+        /** Sends an error. Further input is discarded, because closing now could reset the connection and lose it. */
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
             try {
+                if (cause instanceof TooLongFrameException) {
+                    toExchange()
+                            .respondWithText(
+                                    431,
+                                    "The request's headers are too large. Delete the browser's cookies for this host.");
+                } else if (unfinished.contains(this)) {
+                    toExchange().respondWithText(400, "This is not a valid HTTP/1.1 request.");
+                }
+                if (unfinished.contains(this)) {
+                    channel.shutdownOutput();
+                } else {
+                    channel.close();
+                }
+            } catch (IOException | RuntimeException e) {
                 channel.close();
-            } catch (IOException e) {
-                // The connection is being discarded, so a failure to close it does not matter.
+            }
+        }
+
+        @Override
+        public void userEventTriggered(ChannelHandlerContext ctx, Object inputShutdown) {
+            if (unfinished.contains(this)) {
+                channel.close();
+            }
+        }
+
+        private void untrack() {
+            timeout.cancel(false);
+            if (unfinished.remove(this)) {
+                countsByAddress.compute(address, (key, count) -> count == 1 ? null : count - 1);
             }
         }
     }

@@ -49,8 +49,8 @@ final class WebUiAccessGuard {
 
     /** Returns the reason to reject the request, or null if the request is allowed. */
     @Nullable
-    String rejectionReason(HttpRequestHead request) {
-        String host = String.valueOf(request.header("Host"));
+    String rejectionReason(HttpExchange.Head request) {
+        String host = String.valueOf(request.headers().get("Host"));
         String name = host.replaceFirst(":\\d+$", "").toLowerCase(Locale.ROOT);
         boolean isProxied = !isReadOnly
                 && !LOOPBACK_HOST_NAMES.contains(name)
@@ -58,12 +58,12 @@ final class WebUiAccessGuard {
         if (!isReadOnly && !LOOPBACK_HOST_NAMES.contains(name) && !isProxied) {
             return "The address has the wrong host name: use the address that 'kvctl ui' printed, or list the name under 'names' in the topology.";
         }
-        String origin = request.header("Origin");
-        String site = request.header("Sec-Fetch-Site");
+        String origin = request.headers().get("Origin");
+        String site = request.headers().get("Sec-Fetch-Site");
         boolean isSameOriginFetch = site == null || site.equals("same-origin") || site.equals("none");
         boolean isNavigation = request.method().equals("GET")
-                && "navigate".equals(request.header("Sec-Fetch-Mode"))
-                && "document".equals(request.header("Sec-Fetch-Dest"));
+                && "navigate".equals(request.headers().get("Sec-Fetch-Mode"))
+                && "document".equals(request.headers().get("Sec-Fetch-Dest"));
         boolean isOriginAllowed = origin == null
                 || origin.equalsIgnoreCase("http://" + host)
                 || isProxied && origin.equalsIgnoreCase("https://" + host);

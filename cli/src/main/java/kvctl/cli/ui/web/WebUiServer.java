@@ -167,16 +167,16 @@ final class WebUiServer implements AutoCloseable {
     }
 
     private void handleRequest(HttpExchange exchange) throws IOException {
-        exchange.setResponseHeader("Content-Security-Policy", CONTENT_SECURITY_POLICY);
-        exchange.setResponseHeader("X-Content-Type-Options", "nosniff");
-        exchange.setResponseHeader("Referrer-Policy", "no-referrer");
-        exchange.setResponseHeader("Cache-Control", "no-store");
+        exchange.responseHeaders().set("Content-Security-Policy", CONTENT_SECURITY_POLICY);
+        exchange.responseHeaders().set("X-Content-Type-Options", "nosniff");
+        exchange.responseHeaders().set("Referrer-Policy", "no-referrer");
+        exchange.responseHeaders().set("Cache-Control", "no-store");
         String rejectionReason = guard.rejectionReason(exchange.head());
         String fullPath = exchange.head().path();
         if (rejectionReason != null) {
             exchange.respondWithText(403, rejectionReason);
         } else if (fullPath.length() < guard.secretPathPrefix().length()) {
-            exchange.setResponseHeader("Location", guard.secretPathPrefix());
+            exchange.responseHeaders().set("Location", guard.secretPathPrefix());
             exchange.respondWithText(302, "");
         } else {
             routeRequest(exchange, fullPath.substring(guard.secretPathPrefix().length()));
@@ -188,7 +188,7 @@ final class WebUiServer implements AutoCloseable {
         StaticAsset file = method.equals("GET") ? findStaticFile(path) : null;
         if (viewers == null) {
             // Only frame-ancestors is set here; raft.html itself declares the rest of the Content-Security-Policy.
-            exchange.setResponseHeader("Content-Security-Policy", "frame-ancestors 'none'");
+            exchange.responseHeaders().set("Content-Security-Policy", "frame-ancestors 'none'");
             exchange.respond(200, "text/html", readResource("raft.html"));
         } else if (path.equals("events") && method.equals("GET")) {
             streamEvents(exchange);
@@ -224,7 +224,7 @@ final class WebUiServer implements AutoCloseable {
     }
 
     private void handlePost(HttpExchange exchange, UnaryOperator<String> handler) throws IOException {
-        if (exchange.body().length < exchange.head().contentLength()) {
+        if (exchange.isBodyTruncated()) {
             String reason = isReadOnly()
                     ? "This is too long for a vote."
                     : "A command line in the web UI is limited to 64 KiB.";

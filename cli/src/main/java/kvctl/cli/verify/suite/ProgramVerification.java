@@ -38,7 +38,7 @@ final class ProgramVerification {
      */
     static int run(Shell shell, GradingOptions options, List<ProgramScenario> scenarios, long timeLimitMs)
             throws IOException {
-        NodeMain.initExternalProgramHost();
+        NodeMain.initNettyAndLogging();
         long startNs = System.nanoTime();
         try (StopRequest stop = new StopRequest(shell);
                 VerifyReport report = new VerifyReport(shell, Column.ofText("failure"), Column.ofText("evidence"));

@@ -68,18 +68,19 @@ class HttpListenerTest {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "",
                 "hello",
                 "GET /% HTTP/1.1",
                 "GET / HTTP/1.1\nHost",
                 "POST / HTTP/1.1\nContent-Length: -1",
                 "GET //[::1.2.3.99999999999]/ HTTP/1.1",
                 "POST / HTTP/1.1\nContent-Length: 99999999999",
-                "POST / HTTP/1.1\nTransfer-Encoding: chunked"
+                "POST / HTTP/1.1\nContent-Length: 2\nContent-Length: 1",
+                "GET / HTTP/1.1\nName : value"
             })
     void malformedRequestIsRejected(String head) throws IOException {
         listen(0, 600_000);
-        assertThat(exchange(connectFrom(HOST), head + "\n\n")).startsWith("HTTP/1.1 400");
+        assertThat(exchange(connectFrom(HOST), (head + "\n\n").replace("\n", "\r\n")))
+                .startsWith("HTTP/1.1 400");
     }
 
     @ParameterizedTest
@@ -108,6 +109,18 @@ class HttpListenerTest {
         for (Socket socket : crowd.subList(evicted, crowd.size())) {
             assertThat(exchange(socket, "GET / HTTP/1.1\r\n\r\n")).startsWith("HTTP/1.1 200");
         }
+    }
+
+    @Test
+    void chunkedBodyFollowsContinueAndResponseHasDate() throws IOException {
+        listen(0, 600_000);
+        assertThat(
+                        exchange(
+                                connectFrom(HOST),
+                                "POST / HTTP/1.1\r\nExpect: 100-continue\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n"))
+                .startsWith("HTTP/1.1 100")
+                .contains("\r\nDate: ")
+                .endsWith("/ ab");
     }
 
     @Test
