@@ -3,6 +3,7 @@ package kvctl.node.resp;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.EventLoop;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -59,6 +60,7 @@ final class PubSub {
     private final Map<Topic, Set<Subscriber>> patterns = new HashMap<>();
     private final MemoryShare memory;
     private EventLoop eventLoop;
+    private boolean hasWarnedOfNotifications;
     private @Nullable Watch watch;
     private @Nullable Future<?> lingerTimer;
 
@@ -138,6 +140,12 @@ final class PubSub {
         Reply rejection = checkSubscriptionLimits(session, topics);
         if (rejection != null) {
             return CompletableFuture.completedFuture(rejection);
+        }
+        if (!hasWarnedOfNotifications
+                && Arrays.stream(args)
+                        .anyMatch(arg -> new String(arg, StandardCharsets.ISO_8859_1).startsWith("__key"))) {
+            hasWarnedOfNotifications = true;
+            LOG.warn("a Redis client has subscribed to keyspace notifications, which kvctl never sends");
         }
         eventLoop = session.channel.eventLoop();
         return ensureWatchStarted().begun().thenApply(started -> subscribe(session, command, topics));
