@@ -15,6 +15,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
@@ -63,8 +64,8 @@ class HeapReserveTest {
     private static final int SLOW_READERS = 12;
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    /** The shares for which the budget sets no heap aside. It does for responses, which may be in either memory. */
-    private static final List<String> DIRECT_SHARES = List.of("peer_output", "read_buffers");
+    /** The shares that are in direct memory. Responses may be on the heap, but those of this test are not. */
+    private static final List<String> DIRECT_SHARES = List.of("peer_output", "read_buffers", "responses");
 
     @TempDir
     Path directory;
@@ -113,20 +114,13 @@ class HeapReserveTest {
         int uploadCount = (int) (budget.limitBytes(Share.GATEWAY_REQUESTS) / LARGE_BYTES);
         sendPartialPuts(http.subList(0, uploadCount), LARGE_BYTES, LARGE_BYTES - 1);
         List<RawClient> others = http.subList(uploadCount, http.size());
-        int smallBytes = (int)
-                Math.min(MemoryBudget.MAX_SMALL_BYTES, budget.limitBytes(Share.GATEWAY_REQUESTS) / connections.size());
-        sendPartialPuts(others, smallBytes, smallBytes - 1);
         fillRequests(writers);
-        fillResponses(readers.subList(0, SLOW_READERS / 2));
-        long withSmallRequests = measureUnreportedBytes("small requests");
-        assertThat(fractionUsed(usage(), Share.READ_BUFFERS))
-                .as("small requests do not wait for memory")
-                .isLessThan(0.02);
-
-        completePuts(others);
-        sendPartialPuts(others, LARGE_BYTES, MemoryBudget.MAX_SMALL_BYTES);
-        fillResponses(readers.subList(SLOW_READERS / 2, SLOW_READERS));
-        long withWaitingRequests = measureUnreportedBytes("waiting requests");
+        fillResponses(readers);
+        SplittableRandom random = new SplittableRandom(heapMib);
+        for (RawClient each : others) {
+            sendUnfinishedRequest(each, random);
+        }
+        long withUnfinishedRequests = measureUnreportedBytes("unfinished requests");
 
         for (RawClient each : writers) {
             each.close();
@@ -134,7 +128,7 @@ class HeapReserveTest {
         // The copies of the largest values are short-lived. If they do not fit, the node exits.
         callAll(8, i -> client.putAsync(bytes("largest" + i), new byte[Limits.MAX_VALUE_BYTES]));
         assertThat(node.isAlive()).isTrue();
-        assertThat(List.of(idle, withSmallRequests, withWaitingRequests)).allMatch(bytes -> bytes < RESERVE_BYTES);
+        assertThat(List.of(idle, withUnfinishedRequests)).allMatch(bytes -> bytes < RESERVE_BYTES);
     }
 
     private void startNode(int heapMib, boolean usesTls) throws IOException {
@@ -252,16 +246,26 @@ class HeapReserveTest {
         }
     }
 
-    /** Sends the last byte of all puts, so that the node has to execute them at once, and awaits the responses. */
-    private static void completePuts(List<RawClient> http) throws IOException {
-        for (RawClient each : http) {
-            each.sendBytes(bytes("x"));
-        }
-        for (RawClient each : http) {
-            String line = each.readLine();
-            while (!line.contains("HTTP/1.1 ")) {
-                line = each.readLine();
+    /** Sends requests with random headers and sizes, and stops at a random byte of the last one. */
+    private static void sendUnfinishedRequest(RawClient connection, SplittableRandom random) {
+        StringBuilder requests = new StringBuilder();
+        int lastStart = 0;
+        for (int count = random.nextInt(1, 3); count > 0; count--) {
+            lastStart = requests.length();
+            int bodyBytes = (int) Math.pow(2, random.nextDouble(4, count == 1 ? 16 : 8));
+            List<String> headers = new ArrayList<>(List.of("Host: localhost", "Content-Length: " + bodyBytes));
+            for (int i = random.nextInt(1 << random.nextInt(8)); i > 0; i--) {
+                headers.add(
+                        random.nextInt(headers.size()),
+                        "X" + i + ": " + "x".repeat(random.nextInt(1 << random.nextInt(6))));
             }
+            requests.append("PUT /v1/kv/upload HTTP/1.1\r\n" + String.join("\r\n", headers) + "\r\n\r\n"
+                    + "x".repeat(Math.min(bodyBytes, 2_000)));
+        }
+        try {
+            connection.sendBytes(bytes(requests.substring(0, random.nextInt(lastStart + 1, requests.length()))));
+        } catch (IOException e) {
+            // The node has refused the request.
         }
     }
 

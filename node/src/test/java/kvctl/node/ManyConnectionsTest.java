@@ -119,7 +119,7 @@ class ManyConnectionsTest {
         Tls sharedContext = Tls.ofClient(certs);
         tls = () -> resumes ? sharedContext : Tls.ofClient(certs);
 
-        assertChargeCoversHeap(kind, 200);
+        assertChargeCoversHeap(kind, 400);
     }
 
     private void assertChargeCoversHeap(ClientKind kind, int count) throws Exception {

@@ -11,6 +11,7 @@ import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpHeaderValues;
+import io.netty.handler.codec.http.HttpMessageDecoderResult;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpObject;
 import io.netty.handler.codec.http.HttpRequest;
@@ -24,7 +25,6 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.timeout.IdleStateEvent;
 import io.netty.util.ReferenceCountUtil;
 import java.util.ArrayDeque;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
@@ -69,12 +69,21 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     /** The size of a request head that the charge for every connection covers. */
     private static final int USUAL_HEAD_BYTES = 512;
 
+    /** The heap that a parsed header or a part of a body holds in addition to its bytes. */
+    static final int OBJECT_BYTES = 150;
+
+    /** The heap of the objects that represent and execute a request. */
+    private static final int REQUEST_BYTES = 1_500;
+
     private final Gateway gateway;
     private final WatchStreams watches;
     private final ConnectionAccount account;
     private final ArrayDeque<HttpObject> queuedParts = new ArrayDeque<>(2);
     private ChannelHandlerContext ctx;
     private int chargedInputBytes;
+    private int queuedHeapBytes;
+    private int chargedQueueBytes;
+    private int chargedRequestBytes;
 
     /** True if the next queued part of a request may be processed. */
     private boolean readyForInput = true;
@@ -112,6 +121,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext context, Object part) {
         queuedParts.add((HttpObject) part);
+        queuedHeapBytes += heapBytesOf((HttpObject) part);
         processQueuedHttpObjects();
     }
 
@@ -127,11 +137,13 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         processing = true;
         while (readyForInput && !queuedParts.isEmpty() && !shouldClose()) {
             HttpObject part = queuedParts.poll();
+            queuedHeapBytes -= heapBytesOf(part);
             processHttpObject(part);
             ReferenceCountUtil.release(part);
         }
         processing = false;
         chargedInputBytes = account.updateReadBuffer(chargedInputBytes, queuedInputBytes());
+        chargedQueueBytes = account.updateParsedInput(chargedQueueBytes, queuedHeapBytes);
         if (readyForInput && shouldClose()) {
             ctx.close();
             return;
@@ -146,6 +158,23 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             return MemoryBudget.MAX_SMALL_BYTES;
         }
         return queuedParts.peek() instanceof HttpContent part ? ConnectionAccount.allocatedBytes(part.content()) : 0;
+    }
+
+    /** Estimates the heap of a part. The request line counts again for its decoded parameters and their bytes. */
+    private static int heapBytesOf(HttpObject part) {
+        return part.decoderResult() instanceof HttpMessageDecoderResult head
+                ? REQUEST_BYTES
+                        + 3 * head.initialLineLength()
+                        + head.headerSize()
+                        + OBJECT_BYTES * ((HttpRequest) part).headers().size()
+                : OBJECT_BYTES;
+    }
+
+    /** Charges for heap that the current request holds until it is finished, or returns false if there is none. */
+    private boolean tryChargeRequest(int bytes) {
+        boolean fits = account.tryAdjustRequests(bytes);
+        chargedRequestBytes += fits ? bytes : 0;
+        return fits;
     }
 
     private boolean shouldClose() {
@@ -210,6 +239,10 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                     route != null && route.isWrite(head.method()));
             checkToken(head);
             String limitReason = account.tryAdmit(extraHeapBytes(head));
+            if (limitReason == null
+                    && !tryChargeRequest(heapBytesOf(head) + (route == Route.LIST ? KeyListing.WAITING_BYTES : 0))) {
+                limitReason = "Too many requests are unfinished: try again, or raise 'heap' in the topology.";
+            }
             if (limitReason != null) {
                 serveAtConnectionLimit(head, limitReason);
                 return;
@@ -251,10 +284,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
      * decoder keeps a buffer of that size.
      */
     private int extraHeapBytes(HttpRequest head) {
-        int headBytes = head.uri().length();
-        for (Map.Entry<String, String> header : head.headers()) {
-            headBytes += header.getKey().length() + header.getValue().length();
-        }
+        int headBytes = ((HttpMessageDecoderResult) head.decoderResult()).totalSize();
         return 2 * Math.max(0, headBytes - USUAL_HEAD_BYTES) + (route == Route.WATCH ? WATCH_BYTES : 0);
     }
 
@@ -284,6 +314,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         boolean acceptsJson = acceptsJson();
         boolean isEventSource = isEventSourceRequest();
         request = null; // A watch may last for days, and does not need its headers.
+        tryChargeRequest(-chargedRequestBytes);
         Consumer<HttpException> onRejected = error -> {
             HttpReply reply = error.toReply(acceptsJson);
             boolean shouldReconnect = isEventSource && reply.status().equals(HttpResponseStatus.SERVICE_UNAVAILABLE);
@@ -376,9 +407,10 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     private boolean acceptsJson() {
-        return ConditionalHeaders.splitHeaderValues(request.headers(), HttpHeaderNames.ACCEPT).stream()
-                .anyMatch(type ->
-                        type.contains("json") && !ZERO_QUALITY.matcher(type).find());
+        return KeyRequest.requestsJsonFormat(request.uri())
+                || ConditionalHeaders.splitHeaderValues(request.headers(), HttpHeaderNames.ACCEPT).stream()
+                        .anyMatch(type -> type.contains("json")
+                                && !ZERO_QUALITY.matcher(type).find());
     }
 
     /**
@@ -468,7 +500,11 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                 onComplete.run();
             }
         };
-        body = new RequestBody(gateway.memory(), length, gateway.connections().maxUnreservedRequestBytes());
+        // A small body for which the connections have no memory waits like a large one.
+        boolean isCharged = length >= 0
+                && length <= gateway.connections().maxUnreservedRequestBytes()
+                && tryChargeRequest((int) length);
+        body = new RequestBody(gateway.memory(), length, isCharged);
         body.reserveMemory(this::rejectForLackOfMemory, this::onBodyReadTimeout, () -> {
             if (!ctx.channel().isActive()) {
                 body.close();
@@ -559,6 +595,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             } else if (requestComplete) {
                 finishRequest();
             } else {
+                request = null; // A rejected request may not have been charged for.
                 resumeProcessing();
             }
         });
@@ -581,6 +618,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     private void finishRequest() {
+        tryChargeRequest(-chargedRequestBytes);
         request = null;
         body = null;
         onBodyComplete = null;

@@ -1,11 +1,14 @@
 package kvctl.node.http;
 
+import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPipeline;
 import io.netty.handler.codec.http.HttpDecoderConfig;
 import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.netty.handler.codec.http.HttpResponseEncoder;
+import io.netty.util.AsciiString;
 import io.netty.util.concurrent.EventExecutor;
+import java.util.List;
 import kvctl.node.gateway.Gateway;
 import kvctl.node.net.ConnectionAccount;
 
@@ -27,10 +30,12 @@ public final class HttpInitializer {
         this.watches = new WatchStreams(gateway, eventLoop);
     }
 
-    /** A request decoder that charges the connection for the incomplete line that it holds between reads. */
+    /** A request decoder that charges the connection for the incomplete line and headers that it holds between reads. */
     private static final class RequestDecoder extends HttpRequestDecoder {
         private final ConnectionAccount account;
         private int chargedBytes;
+        private int chargedHeadBytes;
+        private int headBytes;
 
         RequestDecoder(ConnectionAccount account) {
             super(new HttpDecoderConfig()
@@ -44,6 +49,21 @@ public final class HttpInitializer {
         public void channelRead(ChannelHandlerContext ctx, Object message) throws Exception {
             super.channelRead(ctx, message);
             chargedBytes = account.updateReadBuffer(chargedBytes, ConnectionAccount.allocatedBytes(internalBuffer()));
+            chargedHeadBytes = account.updateParsedInput(chargedHeadBytes, headBytes);
+        }
+
+        @Override
+        protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) throws Exception {
+            int start = in.readerIndex();
+            super.decode(ctx, in, out);
+            // The decoder's line buffer may double the bytes.
+            headBytes = out.isEmpty() ? headBytes + 2 * (in.readerIndex() - start) : 0;
+        }
+
+        @Override
+        protected AsciiString splitHeaderName(byte[] line, int start, int length) {
+            headBytes += HttpConnectionHandler.OBJECT_BYTES;
+            return super.splitHeaderName(line, start, length);
         }
     }
 

@@ -56,6 +56,9 @@ record KeyRequest(
     private static final List<String> PARAMETERS =
             List.of("key", "value", "route", "read", "ack", "request-id", "ttl", "by");
 
+    private static final List<String> URL_PARAMETERS =
+            Stream.concat(PARAMETERS.stream(), Stream.of("format")).toList();
+
     /** The operations on a key. */
     enum Operation {
         GET,
@@ -95,7 +98,10 @@ record KeyRequest(
         if (operation == null) {
             return null;
         }
-        Map<String, String> parameters = parseParameters(request, PARAMETERS);
+        Map<String, String> parameters = parseParameters(request, URL_PARAMETERS);
+        if (parameters.containsKey("format") && !requestsJsonFormat(request.uri())) {
+            throw HttpException.badRequest("format must be json, not " + parameters.get("format"));
+        }
         String path = route.path();
         boolean isKeyInPath = route.hasPathParameter();
         if (isKeyInPath) {
@@ -137,6 +143,11 @@ record KeyRequest(
             addRequestIdFromHeaders(request, parameters);
         }
         return parameters;
+    }
+
+    /** Returns whether the URL has {@code format=json}, which is for generated clients that send no Accept header. */
+    static boolean requestsJsonFormat(String uri) {
+        return uri.contains("format=") && uri.matches("[^?]*\\?(.*&)?format=json(&.*)?");
     }
 
     private static void addRequestIdFromHeaders(HttpRequest request, Map<String, String> parameters)

@@ -30,12 +30,12 @@ public final class RequestBody {
      * Creates an empty body.
      *
      * @param length the declared content length, at most {@link #MAX_BYTES}, or -1 if it is not known in advance
-     * @param maxUnreservedBytes the length up to which the body needs no reservation
+     * @param isCharged whether the connection has been charged for the body, which then needs no reservation
      */
-    RequestBody(GatewayMemoryLimiter memory, long length, int maxUnreservedBytes) {
+    RequestBody(GatewayMemoryLimiter memory, long length, boolean isCharged) {
         this.memory = memory;
         this.declaredLength = length;
-        this.reservationBytes = length < 0 ? MAX_BYTES : length <= maxUnreservedBytes ? 0 : (int) length;
+        this.reservationBytes = length < 0 ? MAX_BYTES : isCharged ? 0 : (int) length;
     }
 
     /**

@@ -26,6 +26,7 @@ public final class ConnectionAccount {
 
     private int certificateBytes;
     private int readBufferBytes;
+    private int requestBytes;
 
     private ConnectionAccount(@Nullable Channel channel, @Nullable ConnectionLimiter limiter) {
         this.channel = channel;
@@ -94,6 +95,22 @@ public final class ConnectionAccount {
         return newBytes;
     }
 
+    /** Changes the charge for the heap that unfinished requests hold, or returns false if an increase does not fit. */
+    public boolean tryAdjustRequests(int deltaBytes) {
+        boolean fits = deltaBytes == 0 || limiter == null || limiter.tryAdjustRequests(deltaBytes);
+        requestBytes += fits ? deltaBytes : 0;
+        return fits;
+    }
+
+    /** Does for the parsed input on the heap what {@link #updateReadBuffer} does for a read buffer. */
+    public int updateParsedInput(int oldBytes, int newBytes) {
+        if (!tryAdjustRequests(newBytes - oldBytes)) {
+            close();
+            TlsEnforcer.closeImmediately(channel);
+        }
+        return newBytes;
+    }
+
     /** Returns the memory that a buffer keeps allocated, which for a slice is that of the whole buffer. */
     public static int allocatedBytes(@Nullable ByteBuf buffer) {
         ByteBuf root = buffer;
@@ -107,6 +124,7 @@ public final class ConnectionAccount {
     public void close() {
         if (limiter != null) {
             limiter.tryAdjustReadBuffers(-readBufferBytes);
+            limiter.tryAdjustRequests(-requestBytes);
             if (heapBytes > 0) {
                 limiter.release(heapBytes);
             }

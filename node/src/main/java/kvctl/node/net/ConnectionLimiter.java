@@ -34,6 +34,9 @@ public final class ConnectionLimiter {
     /** The heap that a parsed certificate holds, in addition to three copies of its encoding. */
     private static final int CERTIFICATE_BYTES = 3_600;
 
+    /** The part of the heap's reserve that unfinished requests use first, so that a full node still serves its clients. */
+    private static final long RESERVED_REQUEST_BYTES = 4 << 20;
+
     private final String nodeName;
     private final MemoryShare heap;
     private final MemoryShare readBuffers;
@@ -44,6 +47,7 @@ public final class ConnectionLimiter {
     private final UnauthenticatedConnections unauthenticated;
     private final Set<Channel> reserved = new LinkedHashSet<>();
     private int admittedCount;
+    private long requestBytes;
 
     /** The node's own instances of its certificates, as seen in the first handshake, which cannot resume a session. */
     private final Set<Certificate> sharedCertificates = Collections.newSetFromMap(new IdentityHashMap<>());
@@ -186,6 +190,19 @@ public final class ConnectionLimiter {
             return false;
         }
         readBuffers.add(deltaBytes);
+        return true;
+    }
+
+    /** Changes the heap that unfinished HTTP and RESP requests hold, or returns false if an increase does not fit. */
+    boolean tryAdjustRequests(int deltaBytes) {
+        long excess = Math.max(requestBytes + deltaBytes, RESERVED_REQUEST_BYTES)
+                - Math.max(requestBytes, RESERVED_REQUEST_BYTES);
+        if (excess > 0 && !fits(0, (int) excess)) {
+            reportRejection(describeLimit(false));
+            return false;
+        }
+        requestBytes += deltaBytes;
+        heap.add(excess);
         return true;
     }
 }

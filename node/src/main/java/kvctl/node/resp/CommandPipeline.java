@@ -58,6 +58,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     private ChannelHandlerContext ctx;
     private ConnectionAccount account;
     private int chargedInputBytes;
+    private int chargedCommandBytes;
     private RespSession session;
     private RedisTransaction transaction;
     private @Nullable ByteBuf in;
@@ -191,6 +192,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
             in.discardSomeReadBytes();
         }
         chargedInputBytes = account.updateReadBuffer(chargedInputBytes, ConnectionAccount.allocatedBytes(in));
+        chargedCommandBytes = account.updateParsedInput(chargedCommandBytes, reader.unreservedBytes());
         ctx.channel()
                 .config()
                 .setAutoRead(

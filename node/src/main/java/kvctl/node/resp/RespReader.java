@@ -49,6 +49,7 @@ final class RespReader {
     private int argBytesRead;
     private long bytesToSkip;
     private int commandBytes;
+    private int initiallyGrantedBytes;
     private int grantedBytes = INITIAL_GRANT_BYTES;
     private @Nullable String skipReason;
 
@@ -104,6 +105,7 @@ final class RespReader {
     private void startCommand() {
         commandBytes = 0;
         grantedBytes = initialGrantBytes.getAsInt();
+        initiallyGrantedBytes = grantedBytes;
         skipReason = null;
     }
 
@@ -186,6 +188,11 @@ final class RespReader {
     @Nullable
     String commandSkipReason() {
         return skipReason;
+    }
+
+    /** Returns the memory of the partial command for which no reservation has been granted. */
+    int unreservedBytes() {
+        return hasPartialCommand() ? Math.min(commandBytes, initiallyGrantedBytes) : 0;
     }
 
     /** Returns true if a command has been partially read. */

@@ -5,8 +5,8 @@ info:
   description: |
     The HTTP API of a kvctl cluster. Every node serves all of it.
 
-    - Send `Accept: application/json` to get JSON. Otherwise, a read returns the raw value, and a write or an error
-      returns one line of text.
+    - `format=json` or `Accept: application/json` selects JSON. Otherwise, a read returns the raw value, and a write or
+      an error returns one line of text.
     - Keys and values are bytes. In JSON, one that is not UTF-8 is in the field `key_base64` or `value_base64` instead
       of `key` or `value`. In a URL, any byte can be percent-encoded.
     - Later releases may add fields to responses.
@@ -30,6 +30,7 @@ paths:
       tags: [keys]
       summary: Reads a key.
       parameters:
+        - $ref: '#/components/parameters/Format'
         - $ref: '#/components/parameters/RequiredRoute'
         - $ref: '#/components/parameters/Read'
         - $ref: '#/components/parameters/IfNoneMatch'
@@ -44,15 +45,19 @@ paths:
       tags: [keys]
       summary: Replaces the value of a key.
       parameters:
+        - $ref: '#/components/parameters/Format'
         - $ref: '#/components/parameters/Ttl'
         - $ref: '#/components/parameters/IfMatch'
         - $ref: '#/components/parameters/IfNoneMatch'
         - $ref: '#/components/parameters/RequestId'
+        - $ref: '#/components/parameters/IdempotencyKey'
+        - $ref: '#/components/parameters/Route'
         - $ref: '#/components/parameters/Ack'
       requestBody: { $ref: '#/components/requestBodies/Value' }
       responses:
         '200': { $ref: '#/components/responses/Written' }
         '202': { $ref: '#/components/responses/Accepted' }
+        '307': { $ref: '#/components/responses/Redirect' }
         '412': { $ref: '#/components/responses/ConditionFailed' }
         default: { $ref: '#/components/responses/WriteError' }
     post:
@@ -60,24 +65,32 @@ paths:
       tags: [keys]
       summary: Appends to the value of a key.
       parameters:
+        - $ref: '#/components/parameters/Format'
         - $ref: '#/components/parameters/RequestId'
+        - $ref: '#/components/parameters/IdempotencyKey'
+        - $ref: '#/components/parameters/Route'
         - $ref: '#/components/parameters/Ack'
       requestBody: { $ref: '#/components/requestBodies/Value' }
       responses:
         '200': { $ref: '#/components/responses/Written' }
         '202': { $ref: '#/components/responses/Accepted' }
+        '307': { $ref: '#/components/responses/Redirect' }
         default: { $ref: '#/components/responses/WriteError' }
     delete:
       operationId: deleteKey
       tags: [keys]
       summary: Deletes a key.
       parameters:
+        - $ref: '#/components/parameters/Format'
         - $ref: '#/components/parameters/IfMatch'
         - $ref: '#/components/parameters/RequestId'
+        - $ref: '#/components/parameters/IdempotencyKey'
+        - $ref: '#/components/parameters/Route'
         - $ref: '#/components/parameters/Ack'
       responses:
         '200': { $ref: '#/components/responses/Written' }
         '202': { $ref: '#/components/responses/Accepted' }
+        '307': { $ref: '#/components/responses/Redirect' }
         '404': { $ref: '#/components/responses/NoSuchKey' }
         '412': { $ref: '#/components/responses/ConditionFailed' }
         default: { $ref: '#/components/responses/WriteError' }
@@ -117,6 +130,7 @@ paths:
       description: All keys must be in one shard, which a common hash tag such as `{bank}` ensures.
       parameters:
         - $ref: '#/components/parameters/RequestId'
+        - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
         required: true
         content:
@@ -164,15 +178,19 @@ paths:
   /incr:
     parameters:
       - $ref: '#/components/parameters/Key'
+      - $ref: '#/components/parameters/Format'
       - $ref: '#/components/parameters/By'
       - $ref: '#/components/parameters/IfMatch'
       - $ref: '#/components/parameters/RequestId'
+      - $ref: '#/components/parameters/IdempotencyKey'
+      - $ref: '#/components/parameters/Route'
     post:
       operationId: incrementKey
       tags: [keys]
       summary: Adds to the integer in a key, where a missing key counts as 0.
       responses:
         '200': { $ref: '#/components/responses/Written' }
+        '307': { $ref: '#/components/responses/Redirect' }
         '412': { $ref: '#/components/responses/ConditionFailed' }
         default: { $ref: '#/components/responses/WriteError' }
     get:
@@ -181,21 +199,26 @@ paths:
       summary: Adds to the integer in a key, where a missing key counts as 0.
       responses:
         '200': { $ref: '#/components/responses/Written' }
+        '307': { $ref: '#/components/responses/Redirect' }
         '412': { $ref: '#/components/responses/ConditionFailed' }
         default: { $ref: '#/components/responses/WriteError' }
 
   /expire:
     parameters:
       - $ref: '#/components/parameters/Key'
+      - $ref: '#/components/parameters/Format'
       - $ref: '#/components/parameters/RequiredTtl'
       - $ref: '#/components/parameters/IfMatch'
       - $ref: '#/components/parameters/RequestId'
+      - $ref: '#/components/parameters/IdempotencyKey'
+      - $ref: '#/components/parameters/Route'
     post:
       operationId: expireKey
       tags: [keys]
       summary: Sets the TTL of a key.
       responses:
         '200': { $ref: '#/components/responses/Written' }
+        '307': { $ref: '#/components/responses/Redirect' }
         '404': { $ref: '#/components/responses/NoSuchKey' }
         '412': { $ref: '#/components/responses/ConditionFailed' }
         default: { $ref: '#/components/responses/WriteError' }
@@ -205,6 +228,7 @@ paths:
       summary: Sets the TTL of a key.
       responses:
         '200': { $ref: '#/components/responses/Written' }
+        '307': { $ref: '#/components/responses/Redirect' }
         '404': { $ref: '#/components/responses/NoSuchKey' }
         '412': { $ref: '#/components/responses/ConditionFailed' }
         default: { $ref: '#/components/responses/WriteError' }
@@ -212,14 +236,18 @@ paths:
   /persist:
     parameters:
       - $ref: '#/components/parameters/Key'
+      - $ref: '#/components/parameters/Format'
       - $ref: '#/components/parameters/IfMatch'
       - $ref: '#/components/parameters/RequestId'
+      - $ref: '#/components/parameters/IdempotencyKey'
+      - $ref: '#/components/parameters/Route'
     post:
       operationId: persistKey
       tags: [keys]
       summary: Removes the TTL of a key.
       responses:
         '200': { $ref: '#/components/responses/Written' }
+        '307': { $ref: '#/components/responses/Redirect' }
         '404': { $ref: '#/components/responses/NoSuchKey' }
         '412': { $ref: '#/components/responses/ConditionFailed' }
         default: { $ref: '#/components/responses/WriteError' }
@@ -229,6 +257,7 @@ paths:
       summary: Removes the TTL of a key.
       responses:
         '200': { $ref: '#/components/responses/Written' }
+        '307': { $ref: '#/components/responses/Redirect' }
         '404': { $ref: '#/components/responses/NoSuchKey' }
         '412': { $ref: '#/components/responses/ConditionFailed' }
         default: { $ref: '#/components/responses/WriteError' }
@@ -236,6 +265,7 @@ paths:
   /get:
     parameters:
       - $ref: '#/components/parameters/Key'
+      - $ref: '#/components/parameters/Format'
       - $ref: '#/components/parameters/RequiredRoute'
       - $ref: '#/components/parameters/Read'
       - $ref: '#/components/parameters/IfNoneMatch'
@@ -253,11 +283,14 @@ paths:
   /set:
     parameters:
       - $ref: '#/components/parameters/Key'
+      - $ref: '#/components/parameters/Format'
       - $ref: '#/components/parameters/Value'
       - $ref: '#/components/parameters/Ttl'
       - $ref: '#/components/parameters/IfMatch'
       - $ref: '#/components/parameters/IfNoneMatch'
       - $ref: '#/components/parameters/RequestId'
+      - $ref: '#/components/parameters/IdempotencyKey'
+      - $ref: '#/components/parameters/Route'
       - $ref: '#/components/parameters/Ack'
     post:
       operationId: putKeyWithPost
@@ -266,6 +299,7 @@ paths:
       responses:
         '200': { $ref: '#/components/responses/Written' }
         '202': { $ref: '#/components/responses/Accepted' }
+        '307': { $ref: '#/components/responses/Redirect' }
         '412': { $ref: '#/components/responses/ConditionFailed' }
         default: { $ref: '#/components/responses/WriteError' }
     get:
@@ -275,14 +309,18 @@ paths:
       responses:
         '200': { $ref: '#/components/responses/Written' }
         '202': { $ref: '#/components/responses/Accepted' }
+        '307': { $ref: '#/components/responses/Redirect' }
         '412': { $ref: '#/components/responses/ConditionFailed' }
         default: { $ref: '#/components/responses/WriteError' }
 
   /append:
     parameters:
       - $ref: '#/components/parameters/Key'
+      - $ref: '#/components/parameters/Format'
       - $ref: '#/components/parameters/Value'
       - $ref: '#/components/parameters/RequestId'
+      - $ref: '#/components/parameters/IdempotencyKey'
+      - $ref: '#/components/parameters/Route'
       - $ref: '#/components/parameters/Ack'
     post:
       operationId: appendToKeyWithPost
@@ -291,6 +329,7 @@ paths:
       responses:
         '200': { $ref: '#/components/responses/Written' }
         '202': { $ref: '#/components/responses/Accepted' }
+        '307': { $ref: '#/components/responses/Redirect' }
         default: { $ref: '#/components/responses/WriteError' }
     get:
       operationId: appendToKeyWithGet
@@ -299,13 +338,17 @@ paths:
       responses:
         '200': { $ref: '#/components/responses/Written' }
         '202': { $ref: '#/components/responses/Accepted' }
+        '307': { $ref: '#/components/responses/Redirect' }
         default: { $ref: '#/components/responses/WriteError' }
 
   /delete:
     parameters:
       - $ref: '#/components/parameters/Key'
+      - $ref: '#/components/parameters/Format'
       - $ref: '#/components/parameters/IfMatch'
       - $ref: '#/components/parameters/RequestId'
+      - $ref: '#/components/parameters/IdempotencyKey'
+      - $ref: '#/components/parameters/Route'
       - $ref: '#/components/parameters/Ack'
     post:
       operationId: deleteKeyWithPost
@@ -314,6 +357,7 @@ paths:
       responses:
         '200': { $ref: '#/components/responses/Written' }
         '202': { $ref: '#/components/responses/Accepted' }
+        '307': { $ref: '#/components/responses/Redirect' }
         '404': { $ref: '#/components/responses/NoSuchKey' }
         '412': { $ref: '#/components/responses/ConditionFailed' }
         default: { $ref: '#/components/responses/WriteError' }
@@ -324,6 +368,7 @@ paths:
       responses:
         '200': { $ref: '#/components/responses/Written' }
         '202': { $ref: '#/components/responses/Accepted' }
+        '307': { $ref: '#/components/responses/Redirect' }
         '404': { $ref: '#/components/responses/NoSuchKey' }
         '412': { $ref: '#/components/responses/ConditionFailed' }
         default: { $ref: '#/components/responses/WriteError' }
@@ -453,6 +498,17 @@ components:
       required: true
       description: The time after which the key expires, such as `500ms`, `30s` or `2h`.
       schema: { type: string }
+    Format:
+      name: format
+      in: query
+      required: true
+      description: Selects JSON even if the client sends no `Accept` header.
+      schema: { type: string, enum: [json] }
+    Route:
+      name: route
+      in: query
+      description: Whether a node that is not the leader forwards the write, which is the default, or responds with 307.
+      schema: { type: string, enum: [proxy, redirect] }
     RequiredRoute:
       name: route
       in: query
@@ -474,9 +530,12 @@ components:
     RequestId:
       name: request-id
       in: query
-      description: >-
-        An idempotency key. The same request with the same id takes effect only once. It can also be sent in the
-        header `Idempotency-Key`.
+      description: An idempotency key. The same request with the same id takes effect only once.
+      schema: { type: string }
+    IdempotencyKey:
+      name: Idempotency-Key
+      in: header
+      description: Replaces `request-id`. A request may have only one of the two.
       schema: { type: string }
     IfMatch:
       name: If-Match
@@ -508,7 +567,9 @@ components:
       headers:
         ETag: { $ref: '#/components/headers/ETag' }
         Kvctl-Ttl-Ms: { description: 'The remaining TTL, if there is one.', schema: { type: integer, format: int64 } }
-        Kvctl-Read: { description: 'The consistency level, if it is not linearizable.', schema: { type: string } }
+        Kvctl-Read:
+          description: Describes a read that is not linearizable, as in `stale; term=2; index=17; heard-ms=40`.
+          schema: { type: string, pattern: '^\w+; term=\d+; index=\d+; heard-ms=-?\d+$' }
       content:
         application/json: { schema: { $ref: '#/components/schemas/ReadResult' } }
         text/plain: { schema: { type: string } }
@@ -614,7 +675,7 @@ components:
       properties:
         key: { type: string }
         key_base64: { type: string, format: byte }
-        version: { type: integer, format: int64 }
+        version: { type: integer, format: int64, description: 'In a 202 response it is 0, because it is not known yet.' }
         bytes: { type: integer, format: int64, description: 'The size of the value.' }
         sum: { type: integer, format: int64, description: 'The result of an increment.' }
         ttl_ms: { type: integer, format: int64, description: 'The remaining TTL, if the key has one.' }

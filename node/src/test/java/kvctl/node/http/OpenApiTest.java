@@ -3,6 +3,7 @@ package kvctl.node.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.atlassian.oai.validator.OpenApiInteractionValidator;
 import com.atlassian.oai.validator.model.SimpleRequest;
@@ -21,6 +22,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -29,6 +31,7 @@ import java.util.TreeSet;
 import kvctl.node.TestCluster;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -53,8 +56,9 @@ final class OpenApiTest {
 
     @BeforeAll
     static void start() throws Exception {
-        cluster =
-                new TestCluster(directory, 2, "{ g1: [n1], g2: [n2] }", "{ heartbeat: 50ms, election: 4s }").startAll();
+        cluster = new TestCluster(
+                        directory, 2, "{ g1: [n1], g2: [n2] }", "{ heartbeat: 50ms, election: 4s }\nanswer_within: 30s")
+                .startAll();
         baseUri = "http://" + cluster.node(1).address();
         cluster.awaitLeader(1);
         cluster.awaitLeader(2);
@@ -101,6 +105,47 @@ final class OpenApiTest {
                 .containsExactlyInAnyOrderElementsOf(ListRequest.PARAMETERS);
     }
 
+    /** Uses the TypeScript compiler that {@code .ci/check-js} installs. */
+    @Test
+    @Tag("long")
+    void generatedTypeScriptClientWorksUnchanged(@TempDir Path dir) throws Exception {
+        Path compiler = Path.of("../target/js/node_modules/.bin/tsc").toAbsolutePath();
+        assumeTrue(Files.exists(compiler), "run .ci/check-js first");
+        run(
+                dir,
+                "mvn -B -q org.apache.maven.plugins:maven-dependency-plugin:3.9.0:copy -DoutputDirectory=. -Dmdep.stripVersion -Dartifact=org.openapitools:openapi-generator-cli:7.16.0");
+        run(
+                dir,
+                "java -XX:TieredStopAtLevel=1 -jar openapi-generator-cli.jar generate -g typescript-fetch -i " + baseUri
+                        + "/v1/openapi.yaml");
+        Files.writeString(dir.resolve("main.ts"), """
+                import { Configuration, KeysApi } from './index';
+                const api = new KeysApi(new Configuration({ basePath: '%s' }));
+                (async () => {
+                  const written = await api.putKey({ key: 'ts/doc', format: 'json', body: '{"version": 700}' });
+                  const read = await api.getKey({ key: 'ts/doc', format: 'json', route: 'proxy' });
+                  await api.incrementKey({ key: 'ts/n', format: 'json', idempotencyKey: 'once' });
+                  const again = await api.incrementKey({ key: 'ts/n', format: 'json', idempotencyKey: 'once' });
+                  await api.runTransaction({ transaction: { then: [{ op: 'put', key: 'ts/t', value: 'x' }] } });
+                  await api.deleteKey({ key: 'ts/doc', format: 'json' });
+                  const keys = (await api.listKeys({ prefix: 'ts/' })).items.map(item => item.key);
+                  console.log(read.value, read.version === written.version, again.sum, keys.join());
+                })();
+                """.formatted(baseUri));
+        run(dir, "'" + compiler + "' --target es2020 --module commonjs main.ts");
+        assertThat(run(dir, "node main.js")).contains("{\"version\": 700} true 1 ts/n,ts/t");
+    }
+
+    private static String run(Path dir, String line) throws Exception {
+        Process process = new ProcessBuilder("sh", "-c", line)
+                .directory(dir.toFile())
+                .redirectErrorStream(true)
+                .start();
+        String output = new String(process.getInputStream().readAllBytes(), UTF_8);
+        assertThat(process.waitFor()).as("%s%n%s", line, output).isZero();
+        return output;
+    }
+
     @Test
     void responsesOfEveryOperationMatchTheDescription() {
         for (String accept : List.of(JSON, "*/*")) {
@@ -141,6 +186,8 @@ final class OpenApiTest {
         check(200, "POST /v1/kv/a?ack=quorum", "1", bodyHeaders);
         check(200, "GET /v1/kv/a?route=proxy", "", headers);
         check(307, "GET /v1/kv/a?route=redirect", "", headers);
+        check(307, "PUT /v1/kv/a?route=redirect", "1", bodyHeaders);
+        check(200, "POST /incr?key=n&format=json", "", "Idempotency-Key", accept);
         check(304, "GET /v1/kv/a?route=proxy", "", "Accept", accept, "If-None-Match", "*");
         check(412, "DELETE /v1/kv/a", "", "Accept", accept, "If-Match", "\"999\"");
         check(200, "DELETE /v1/kv/a", "", headers);
@@ -166,6 +213,9 @@ final class OpenApiTest {
                 HttpRequest.newBuilder(URI.create(baseUri + uri)).method(method, BodyPublishers.ofString(body));
         SimpleRequest.Builder request = new SimpleRequest.Builder(method, decoded.rawPath());
         decoded.parameters().forEach(request::withQueryParam);
+        if (!uri.contains("format=") && uri.matches("/v1/kv/.*|/\\w+\\?key=.*")) {
+            request.withQueryParam("format", "json"); // Only the description requires it.
+        }
         for (int i = 0; i < headers.length; i += 2) {
             sent.header(headers[i], headers[i + 1]);
             request.withHeader(headers[i], headers[i + 1]);
