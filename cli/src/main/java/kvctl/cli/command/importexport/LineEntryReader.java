@@ -24,6 +24,8 @@ final class LineEntryReader implements EntryReader {
     private static final Pattern LINE_MARKER = Pattern.compile(
             "//+|/\\*+|[0-9]+[.)]|[-*+>$%\u2022\u2023\u25aa\u25cb\u25cf\u25e6\u00b7\u00bb\u2013\u2014]+");
 
+    private static final Pattern OTHER_TOOL_COMMAND =
+            Pattern.compile("(?i)(\\S*/)?(etcdctl|redis-cli|valkey-cli|consul) (\\S+ ){0,8}(put|set) ");
     private static final Pattern JSON_START = Pattern.compile("\\[? ?\\{ ?\"");
 
     private final ImportLexer text;
@@ -152,6 +154,11 @@ final class LineEntryReader implements EntryReader {
             throw ConfigFormatDetector.unexpectedConfigLineError(text, start, FORMAT_LINES_HINT);
         } else if (JSON_START.matcher(key + " " + value).lookingAt()) {
             throw text.syntaxError(start, "Is this JSON?", "if so, delete the lines above it; " + FORMAT_LINES_HINT);
+        } else if (OTHER_TOOL_COMMAND.matcher(key + " " + value).lookingAt()) {
+            throw text.syntaxError(
+                    start,
+                    "Is this a command of " + key + "?",
+                    "leave only the key and its value in each line; " + FORMAT_LINES_HINT);
         } else if (isKeyValueCommandName(key)) {
             throw text.syntaxError(start, "Is '" + key + "' a command or a key?", RUN_SCRIPT_HINT + FORMAT_LINES_HINT);
         } else if (key.equals("|")) {

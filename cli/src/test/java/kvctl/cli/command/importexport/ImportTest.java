@@ -129,6 +129,8 @@ final class ImportTest extends FakeNodeTestBase {
     /** Each of these inputs has two plausible interpretations, and either one would surprise some users. */
     @Test
     void ambiguousInputIsRejectedUnlessAnOptionResolvesIt() throws IOException {
+        assertRejected("etcdctl put a 1\netcdctl put b 2\n", "1:1: Is this a command of etcdctl?");
+        assertRejected("redis-cli -p 6379 SET a 1\n", "1:1: Is this a command of redis-cli?");
         assertRejected("a 1\nput b 2\n", "2:1: Is 'put' a command or a key?");
         assertRejected("a 1\nPORT=8080 now\n", "2:1: Does the key end at the = or at the space?");
         assertRejected("city: Delhi\n", "1:1: Is the colon part of the key?");
