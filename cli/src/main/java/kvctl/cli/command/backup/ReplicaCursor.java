@@ -80,6 +80,9 @@ final class ReplicaCursor {
                         .sendAndAwait(client -> client.admin().snapshotPageAsync(shard, nodeId, viewId, nextKey))
                         .response());
             } catch (KvException e) {
+                if (e.code() == KvException.Code.FORBIDDEN) {
+                    throw e;
+                }
                 boolean isUnreachable =
                         e.code() == KvException.Code.UNREACHABLE || e.code() == KvException.Code.TIMED_OUT;
                 // An unreachable node gets one retry, because the first failure may only be a broken connection.

@@ -240,6 +240,9 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         } catch (KvException e) {
             shell.errorReporter()
                     .setMayHaveTakenEffect(!responses.stream().allMatch(RestoreBackupCommand::wasNotApplied));
+            if (e.code() == KvException.Code.FORBIDDEN) {
+                throw e;
+            }
             throw new UserException(
                     ExitCode.of(e.code().exitCode()),
                     "No key was restored, but watches on some shards may have been stopped. " + e.getMessage(),

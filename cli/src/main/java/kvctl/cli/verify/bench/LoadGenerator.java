@@ -117,7 +117,9 @@ public final class LoadGenerator {
      */
     boolean awaitCompletion(long timeoutMs) throws InterruptedException {
         boolean isDone = time.await(done, timeoutMs);
-        if (fatalError.get() != null) {
+        if (fatalError.get() instanceof KvException refusal) {
+            throw refusal;
+        } else if (fatalError.get() != null) {
             throw new IllegalStateException("a benchmark client failed unexpectedly", fatalError.get());
         }
         return isDone;
@@ -289,6 +291,8 @@ public final class LoadGenerator {
                 if (error == null) {
                     statistics.recordSuccess(request.op(), response.found(), request.dueNs(), nowNs);
                     markClientIdle(this);
+                } else if (KvClient.failure(error).code() == KvException.Code.FORBIDDEN) {
+                    abort(KvClient.failure(error));
                 } else {
                     statistics.recordFailure(KvClient.failure(error));
                     time.later(FAILURE_BACKOFF_MS, () -> markClientIdle(this));

@@ -182,10 +182,12 @@ public final class CheckCommand implements Callable<Integer> {
                             + " not an address.",
                     "kvctl -c " + cluster.shardMap().clusterId() + " check run");
         }
+        cluster.requireWritePermission();
         NemesisSchedule schedule = kinds == null
                 ? null
                 : nemesis.createSchedule(kinds, cluster, settings.seed(), forMs, /* estimatesLeader= */ true);
         if (schedule != null) {
+            cluster.requireFaultPermission();
             NemesisOptions.requireEffectiveLinks(schedule, cluster);
             shell.printInfo(NemesisOptions.formatSchedule(schedule, settings.seed()));
             schedule = repeatSchedule ? schedule.repeatedEvery(forMs) : schedule;

@@ -85,6 +85,7 @@ public final class NemesisCommand {
         long seed = options.seed();
         NemesisSchedule schedule = options.nemesis.createSchedule(
                 options.kinds, cluster, seed, options.durationMs(), /* estimatesLeader= */ false);
+        cluster.requireFaultPermission();
         NemesisOptions.requireEffectiveLinks(schedule, cluster);
         shell.printInfo(NemesisOptions.formatSchedule(schedule, seed));
         return new Nemesis(schedule, cluster, shell::printInfo);

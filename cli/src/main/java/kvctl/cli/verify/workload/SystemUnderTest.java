@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -155,6 +156,34 @@ public final class SystemUnderTest implements AutoCloseable {
 
     public long requestTimeoutMs() {
         return settings.requestTimeoutMs();
+    }
+
+    /** Fails if the token allows no writes. The probe deletes a version that no key has. */
+    public void requireWritePermission() {
+        probeToken(client -> client.deleteAsync(new byte[1], 1L << 62, null));
+    }
+
+    /** Fails if the token allows no faults. The probe heals a fault that does not exist. */
+    public void requireFaultPermission() {
+        probeToken(client -> client.admin()
+                .faultsAsync(
+                        shardMap().nodes().get(0).nodeId(),
+                        new Request.HealFaults("none"),
+                        Duration.ofMillis(requestTimeoutMs())));
+    }
+
+    private void probeToken(Function<KvClient, CompletableFuture<?>> request) {
+        if (shardMap().isOfPrograms()) {
+            return;
+        }
+        try (KvClient client = openClient()) {
+            client.await(request.apply(client));
+        } catch (KvException e) {
+            // Any other failure is for the workload to observe.
+            if (e.code() == KvException.Code.FORBIDDEN && e.getMessage().contains("token")) {
+                throw e;
+            }
+        }
     }
 
     /** Opens a new client connection, which the caller must close. */
