@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import kvctl.node.migration.MigrationLimits;
+import kvctl.node.topology.ServiceBuilder;
 import kvctl.node.topology.Topology;
 import kvctl.sim.FaultRates;
 import kvctl.sim.LinkFaults;
@@ -154,18 +155,7 @@ public record ClusterRunParameters(
 
     /** Returns the default settings with the given {@code replace_after}, which may be shorter than a file allows. */
     static Topology.Service replacingAfter(int ms) {
-        Topology.Service usual = Topology.Service.DEFAULT;
-        return new Topology.Service(
-                usual.read(),
-                usual.ack(),
-                usual.storage(),
-                usual.redis(),
-                usual.answerMs(),
-                "",
-                "",
-                List.of(),
-                null,
-                ms);
+        return ServiceBuilder.edit(Topology.Service.DEFAULT, copy -> copy.replaceAfterMs = ms);
     }
 
     /**

@@ -185,29 +185,23 @@ public record Topology(
             this(read, ack, storage, redis, answerMs, tls, tokens, names, program, 0);
         }
 
-        public static final Service DEFAULT = new Service(
-                Freshness.Level.LINEARIZABLE,
-                Ack.QUORUM,
-                StorageKind.XODUS,
-                RedisRoute.PROXY,
-                1500,
-                "",
-                "",
-                List.of(),
-                null);
+        public static final Service DEFAULT = new ServiceBuilder().build();
 
         /** Returns a copy with different TLS certificate and token directories. */
         public Service guardedBy(String newTls, String newTokens) {
-            return new Service(read, ack, storage, redis, answerMs, newTls, newTokens, names, program, replaceAfterMs);
+            return ServiceBuilder.edit(this, copy -> {
+                copy.tls = newTls;
+                copy.tokens = newTokens;
+            });
         }
 
         /** Returns a copy with a different storage engine. */
         public Service withStorage(StorageKind newStorage) {
-            return new Service(read, ack, newStorage, redis, answerMs, tls, tokens, names, program, replaceAfterMs);
+            return ServiceBuilder.edit(this, copy -> copy.storage = newStorage);
         }
 
         Service withExternalProgram(@Nullable Program newProgram) {
-            return new Service(read, ack, storage, redis, answerMs, tls, tokens, names, newProgram, replaceAfterMs);
+            return ServiceBuilder.edit(this, copy -> copy.program = newProgram);
         }
 
         /**

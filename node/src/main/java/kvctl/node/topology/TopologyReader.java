@@ -190,35 +190,23 @@ final class TopologyReader {
     }
 
     private Service parseServiceSettings(Map<String, Field> top) {
-        Service defaults = Service.DEFAULT;
-        return new Service(
-                source.parseScalarField(
-                        top,
-                        "read",
-                        defaults.read(),
-                        text -> TopologyValueCodec.parseEnum(text, Freshness.Level.values())),
-                source.parseScalarField(
-                        top, "ack", defaults.ack(), text -> TopologyValueCodec.parseEnum(text, Ack.values())),
-                source.parseScalarField(
-                        top,
-                        "storage",
-                        defaults.storage(),
-                        text -> TopologyValueCodec.parseEnum(text, StorageKind.values())),
-                source.parseScalarField(
-                        top,
-                        "redis",
-                        defaults.redis(),
-                        text -> TopologyValueCodec.parseEnum(text, RedisRoute.values())),
-                source.parseScalarField(
-                        top,
-                        "answer_within",
-                        defaults.answerMs(),
-                        t -> TopologyValueCodec.parseDurationMs(t, 100, 600_000)),
-                source.parseScalarField(top, "tls", defaults.tls(), Function.identity()),
-                source.parseScalarField(top, "tokens", defaults.tokens(), Function.identity()),
-                top.containsKey("names") ? parseHostNames(top.get("names")) : defaults.names(),
-                null,
-                source.parseScalarField(top, "replace_after", 0, TopologyValueCodec::parseReplacementDelayMs));
+        ServiceBuilder service = new ServiceBuilder();
+        service.read = source.parseScalarField(
+                top, "read", service.read, text -> TopologyValueCodec.parseEnum(text, Freshness.Level.values()));
+        service.ack = source.parseScalarField(
+                top, "ack", service.ack, text -> TopologyValueCodec.parseEnum(text, Ack.values()));
+        service.storage = source.parseScalarField(
+                top, "storage", service.storage, text -> TopologyValueCodec.parseEnum(text, StorageKind.values()));
+        service.redis = source.parseScalarField(
+                top, "redis", service.redis, text -> TopologyValueCodec.parseEnum(text, RedisRoute.values()));
+        service.answerMs = source.parseScalarField(
+                top, "answer_within", service.answerMs, text -> TopologyValueCodec.parseDurationMs(text, 100, 600_000));
+        service.tls = source.parseScalarField(top, "tls", service.tls, Function.identity());
+        service.tokens = source.parseScalarField(top, "tokens", service.tokens, Function.identity());
+        service.names = top.containsKey("names") ? parseHostNames(top.get("names")) : service.names;
+        service.replaceAfterMs = source.parseScalarField(
+                top, "replace_after", service.replaceAfterMs, TopologyValueCodec::parseReplacementDelayMs);
+        return service.build();
     }
 
     private List<String> parseHostNames(Field field) {

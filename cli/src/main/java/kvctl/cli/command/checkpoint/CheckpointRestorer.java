@@ -24,6 +24,7 @@ import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Fault;
+import kvctl.protocol.FaultKind;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
 
@@ -131,7 +132,19 @@ final class CheckpointRestorer {
      */
     private static Request.InjectFault extractPartitionRules(Request.InjectFault fault) {
         List<Fault> rules = fault.rules().stream()
-                .filter(rule -> rule instanceof Fault.Cut || rule instanceof Fault.Clog)
+                .filter(rule -> switch (FaultKind.of(rule)) {
+                    case CUT, CLOG -> true;
+                    case DELAY,
+                            DROP,
+                            DUPLICATE,
+                            REORDER,
+                            THROTTLE,
+                            SLOW_DISK,
+                            FULL_DISK,
+                            FAILING_DISK,
+                            CLOCK_JUMP,
+                            CLOCK_RATE -> false;
+                })
                 .toList();
         return new Request.InjectFault(fault.id(), fault.description(), rules, 0, fault.seed());
     }

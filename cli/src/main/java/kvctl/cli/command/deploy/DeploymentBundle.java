@@ -13,6 +13,7 @@ import java.util.Objects;
 import java.util.function.UnaryOperator;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.memory.MemoryBudget;
+import kvctl.node.topology.ServiceBuilder;
 import kvctl.node.topology.Topology;
 
 /**
@@ -69,17 +70,10 @@ public record DeploymentBundle(Map<String, String> files, boolean hasImage, List
                         .toList(),
                 topology.controller(),
                 topology.groups(),
-                new Topology.Service(
-                        service.read(),
-                        service.ack(),
-                        service.storage(),
-                        service.redis(),
-                        service.answerMs(),
-                        "",
-                        "",
-                        service.names(),
-                        service.program(),
-                        service.replaceAfterMs() == 0 ? DEFAULT_REPLACE_AFTER_MS : service.replaceAfterMs()),
+                ServiceBuilder.edit(
+                        service.guardedBy("", ""),
+                        copy -> copy.replaceAfterMs =
+                                service.replaceAfterMs() == 0 ? DEFAULT_REPLACE_AFTER_MS : service.replaceAfterMs()),
                 topology.placement());
     }
 

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import kvctl.node.topology.ServiceBuilder;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BuildInfo;
 import kvctl.text.ExitCode;
@@ -185,17 +186,7 @@ final class KubernetesExporter {
         String qualified = name + "-client." + namespace;
         Set<String> names = new LinkedHashSet<>(settings.names());
         names.addAll(List.of(name + "-client", qualified, qualified + ".svc", qualified + ".svc.cluster.local"));
-        return new Topology.Service(
-                settings.read(),
-                settings.ack(),
-                settings.storage(),
-                settings.redis(),
-                settings.answerMs(),
-                settings.tls(),
-                settings.tokens(),
-                List.copyOf(names),
-                settings.program(),
-                settings.replaceAfterMs());
+        return ServiceBuilder.edit(settings, copy -> copy.names = List.copyOf(names));
     }
 
     private static String resourceName(Topology topology) {

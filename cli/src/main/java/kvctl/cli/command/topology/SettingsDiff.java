@@ -67,7 +67,7 @@ final class SettingsDiff {
     }
 
     /** Returns the settings that affect a node and differ. These include the addresses and zones of all nodes. */
-    private static Set<String> changedSettings(Topology current, Topology target, String node) {
+    static Set<String> changedSettings(Topology current, Topology target, String node) {
         Map<String, Object> after = settingsByName(target, node);
         Set<String> changed = new TreeSet<>();
         settingsByName(current, node).forEach((name, value) -> {
