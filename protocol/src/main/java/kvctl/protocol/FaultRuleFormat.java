@@ -64,41 +64,38 @@ final class FaultRuleFormat {
     }
 
     static String format(Fault fault, IntFunction<String> names) {
-        if (fault instanceof Fault.OfLink link) {
-            return formatLinkFault(link, names.apply(link.from()) + '>' + names.apply(link.to()));
-        }
-        String name = names.apply(((Fault.OfNode) fault).node());
-        if (fault instanceof Fault.SlowDisk slow) {
-            return "disk " + name + " slow " + DurationFormat.format(slow.syncMs());
-        } else if (fault instanceof Fault.FullDisk) {
-            return "disk " + name + " full";
-        } else if (fault instanceof Fault.FailingDisk) {
-            return "disk " + name + " error";
-        } else if (fault instanceof Fault.ClockJump jump) {
-            return "clock " + name + ' ' + (jump.offsetMs() < 0 ? "-" : "+")
-                    + DurationFormat.format(Math.abs(jump.offsetMs()));
-        }
-        return "clock " + name + " rate " + formatFixedPoint(((Fault.ClockRate) fault).permille(), 3);
-    }
-
-    private static String formatLinkFault(Fault.OfLink fault, String link) {
-        if (fault instanceof Fault.Cut) {
-            return "cut " + link;
-        } else if (fault instanceof Fault.Delay delay) {
-            String jitter = delay.jitterMs() == 0 ? "" : " jitter " + DurationFormat.format(delay.jitterMs());
-            return "delay " + link + ' ' + DurationFormat.format(delay.delayMs()) + jitter;
-        } else if (fault instanceof Fault.Drop drop) {
-            return "drop " + link + ' ' + formatPercent(drop.chance());
-        } else if (fault instanceof Fault.Duplicate duplicate) {
-            return "duplicate " + link + ' ' + formatPercent(duplicate.chance());
-        } else if (fault instanceof Fault.Reorder reorder) {
-            return "reorder " + link + ' ' + formatPercent(reorder.chance()) + ' '
-                    + DurationFormat.format(reorder.withinMs());
-        } else if (fault instanceof Fault.Throttle throttle) {
-            int rate = throttle.bytesPerS();
-            return "throttle " + link + ' ' + (rate % 1024 == 0 ? rate / 1024 + "KiB/s" : rate + "B/s");
-        }
-        return "clog " + link;
+        String target = fault instanceof Fault.OfLink link
+                ? names.apply(link.from()) + '>' + names.apply(link.to())
+                : names.apply(((Fault.OfNode) fault).node());
+        return switch (FaultKind.of(fault)) {
+            case SLOW_DISK -> "disk " + target + " slow " + DurationFormat.format(((Fault.SlowDisk) fault).syncMs());
+            case FULL_DISK -> "disk " + target + " full";
+            case FAILING_DISK -> "disk " + target + " error";
+            case CLOCK_JUMP -> {
+                Fault.ClockJump jump = (Fault.ClockJump) fault;
+                yield "clock " + target + ' ' + (jump.offsetMs() < 0 ? "-" : "+")
+                        + DurationFormat.format(Math.abs(jump.offsetMs()));
+            }
+            case CUT -> "cut " + target;
+            case DELAY -> {
+                Fault.Delay delay = (Fault.Delay) fault;
+                String jitter = delay.jitterMs() == 0 ? "" : " jitter " + DurationFormat.format(delay.jitterMs());
+                yield "delay " + target + ' ' + DurationFormat.format(delay.delayMs()) + jitter;
+            }
+            case DROP -> "drop " + target + ' ' + formatPercent(((Fault.Drop) fault).chance());
+            case DUPLICATE -> "duplicate " + target + ' ' + formatPercent(((Fault.Duplicate) fault).chance());
+            case REORDER -> {
+                Fault.Reorder reorder = (Fault.Reorder) fault;
+                yield "reorder " + target + ' ' + formatPercent(reorder.chance()) + ' '
+                        + DurationFormat.format(reorder.withinMs());
+            }
+            case THROTTLE -> {
+                int rate = ((Fault.Throttle) fault).bytesPerS();
+                yield "throttle " + target + ' ' + (rate % 1024 == 0 ? rate / 1024 + "KiB/s" : rate + "B/s");
+            }
+            case CLOG -> "clog " + target;
+            case CLOCK_RATE -> "clock " + target + " rate " + formatFixedPoint(((Fault.ClockRate) fault).permille(), 3);
+        };
     }
 
     private static IllegalArgumentException invalidFaultError(String text) {

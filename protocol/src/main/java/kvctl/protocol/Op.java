@@ -10,17 +10,17 @@ import org.jspecify.annotations.Nullable;
  */
 public enum Op {
     /** Reads the value and version of one key. */
-    GET(1, 0, false, false),
+    GET(1, 0, false, false, Hello.OLDEST_VERSION),
     /** Reads a page of one shard's keys in key order. */
-    SCAN(6, 0, false, false),
+    SCAN(6, 0, false, false, Hello.OLDEST_VERSION),
     /** Creates a key or replaces its value. */
-    PUT(2, 1, false, true),
+    PUT(2, 1, false, true, Hello.OLDEST_VERSION),
     /** Appends to the value of a key. A missing key is treated as empty. */
-    APPEND(3, 2, false, true),
+    APPEND(3, 2, false, true, Hello.OLDEST_VERSION),
     /** Removes a key, optionally only if it has an expected version. */
-    DELETE(4, 3, true, false),
+    DELETE(4, 3, true, false, Hello.OLDEST_VERSION),
     /** Compare-and-set: writes a key only if it has an expected version, where 0 means that it must not exist. */
-    CAS(5, 4, true, true);
+    CAS(5, 4, true, true, Hello.OLDEST_VERSION);
 
     private static final Op[] VALUES = values();
 
@@ -29,8 +29,10 @@ public enum Op {
     private final int logCode;
     private final boolean hasVersion;
     private final boolean hasValue;
+    private final int leastVersion;
 
-    Op(int wireCode, int logCode, boolean hasVersion, boolean hasValue) {
+    Op(int wireCode, int logCode, boolean hasVersion, boolean hasValue, int leastVersion) {
+        this.leastVersion = leastVersion;
         this.wireCode = wireCode;
         this.logCode = logCode;
         this.hasVersion = hasVersion;
@@ -90,5 +92,20 @@ public enum Op {
     /** Returns the lower-case name of this operation, as used in messages and metrics. */
     public String word() {
         return word;
+    }
+
+    /** Returns the protocol version that introduced this operation. Older nodes can decode neither its requests nor its log entries. */
+    @Internal
+    public int leastVersion() {
+        return leastVersion;
+    }
+
+    /** Returns whether the new value contains the stored one. Such a write keeps the TTL, and can exceed the size limit. */
+    @Internal
+    public boolean extendsValue() {
+        return switch (this) {
+            case APPEND -> true;
+            case GET, SCAN, PUT, DELETE, CAS -> false;
+        };
     }
 }

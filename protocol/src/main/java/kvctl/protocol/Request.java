@@ -29,7 +29,7 @@ public sealed interface Request {
      * the connection.
      */
     default int leastVersion() {
-        return Hello.OLDEST_VERSION;
+        return op() != null ? op().leastVersion() : Hello.OLDEST_VERSION;
     }
 
     /** A request that modifies one key. It takes effect at most once per (shard, session, sequence number). */
@@ -62,7 +62,7 @@ public sealed interface Request {
                 case APPEND -> new Append(tag, key, value);
                 case DELETE -> new Delete(tag, key, expectedVersion);
                 case CAS -> new Cas(tag, key, expectedVersion, value);
-                default -> throw new IllegalArgumentException(op.word() + " is not a write operation");
+                case GET, SCAN -> throw new IllegalArgumentException(op.word() + " is not a write operation");
             };
         }
     }
@@ -360,6 +360,11 @@ public sealed interface Request {
     /** Wraps a write with an explicit acknowledgement level. A compare-and-set cannot be wrapped. */
     record AckBy(Write write, Ack ack) implements Request {
         @Override
+        public int leastVersion() {
+            return write.leastVersion();
+        }
+
+        @Override
         public int payloadBytes() {
             return write.payloadBytes();
         }
@@ -608,6 +613,14 @@ public sealed interface Request {
     record InjectFault(String id, String description, List<Fault> rules, long forMs, long seed) implements OfFaults {
         public InjectFault {
             rules = List.copyOf(rules);
+        }
+
+        @Override
+        public int leastVersion() {
+            return rules.stream()
+                    .mapToInt(rule -> FaultKind.of(rule).leastVersion())
+                    .max()
+                    .orElse(Hello.OLDEST_VERSION);
         }
     }
 

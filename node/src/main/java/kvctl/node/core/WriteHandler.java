@@ -134,8 +134,8 @@ final class WriteHandler implements RequestCallback.Handler {
         }
         int shardId = Shards.forKey(write.key(), groups.shardCount());
         int groupId = groups.groupIdForShard(shardId);
-        Refused versionRejection =
-                write.tag().isNamed() ? groups.checkNodeProtocolVersions(Hello.NAMES_WRITES, false) : null;
+        Refused versionRejection = checkFollowersCanDecode(
+                write.op().leastVersion(), write.tag().isNamed() ? Hello.NAMES_WRITES : Hello.OLDEST_VERSION);
         Refused rejection =
                 versionRejection == null ? checkWritable(groupId, shardId, write.op() == Op.DELETE) : versionRejection;
         if (rejection != null) {
@@ -198,6 +198,37 @@ final class WriteHandler implements RequestCallback.Handler {
                 : shardNotServedRejection(groupId, shardId);
     }
 
+    /**
+     * Returns a rejection if a node could not decode a log entry, and otherwise null.
+     *
+     * @param assumedVersion a version that the entry needs too, and that a node which has not been reached is assumed to have
+     */
+    private @Nullable Refused checkFollowersCanDecode(int version, int assumedVersion) {
+        int needed = Math.max(version, assumedVersion);
+        Refused outdated = needed == Hello.OLDEST_VERSION ? null : groups.checkNodeProtocolVersions(needed, false);
+        return outdated != null
+                        || version <= assumedVersion
+                        || groups.reporter().allNodesSupportProtocolVersion(version)
+                ? outdated
+                : new Refused(
+                        Code.CONFLICT,
+                        "A node that is down may be too old for this operation; start or remove it first.",
+                        0);
+    }
+
+    private static int leastVersionOf(Txn txn) {
+        int version = Hello.KEEPS_TIME;
+        for (Txn.Write write : txn.writes()) {
+            // A new action needs a case of its own, with the version that introduces it.
+            version = Math.max(
+                    version,
+                    switch (write.action()) {
+                        case PUT, APPEND, DELETE, INCR, EXPIRE, PUBLISH -> Hello.KEEPS_TIME;
+                    });
+        }
+        return version;
+    }
+
     private Refused shardNotServedRejection(int groupId, int shardId) {
         return new Refused(
                 Code.WRONG_GROUP,
@@ -236,7 +267,7 @@ final class WriteHandler implements RequestCallback.Handler {
         int shardId = Shards.forKey(transact.key(), groups.shardCount());
         int groupId = groups.groupIdForShard(shardId);
         boolean onlyDeletes = txn.writes().stream().allMatch(write -> write.action() == Txn.Action.DELETE);
-        Refused versionRejection = groups.checkNodeProtocolVersions(Hello.KEEPS_TIME, false);
+        Refused versionRejection = checkFollowersCanDecode(leastVersionOf(txn), Hello.KEEPS_TIME);
         Refused rejection = versionRejection == null ? checkWritable(groupId, shardId, onlyDeletes) : versionRejection;
         if (rejection == null) {
             proposeWithTimestamp(

@@ -5,6 +5,7 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import kvctl.node.core.NodeCore;
 import kvctl.protocol.Fault;
+import kvctl.protocol.FaultKind;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -130,7 +131,10 @@ public final class FaultRequestHandler {
     }
 
     private static boolean isMessageLevelFault(Fault fault) {
-        return fault instanceof Fault.Drop || fault instanceof Fault.Duplicate || fault instanceof Fault.Reorder;
+        return switch (FaultKind.of(fault)) {
+            case DROP, DUPLICATE, REORDER -> true;
+            case CUT, DELAY, CLOG, THROTTLE, SLOW_DISK, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE -> false;
+        };
     }
 
     private boolean isValidNodeId(int id) {

@@ -3,6 +3,7 @@ package kvctl.node.fault;
 import java.util.List;
 import java.util.SplittableRandom;
 import kvctl.protocol.Fault;
+import kvctl.protocol.FaultKind;
 
 /**
  * The active fault rules for one direction of a link and one kind of traffic. Instances are immutable except for their
@@ -41,7 +42,10 @@ public final class LinkFaultRules {
     }
 
     private static boolean isDelayingFault(Fault fault) {
-        return fault instanceof Fault.Clog || fault instanceof Fault.Delay || fault instanceof Fault.Reorder;
+        return switch (FaultKind.of(fault)) {
+            case CLOG, DELAY, REORDER -> true;
+            case CUT, DROP, DUPLICATE, THROTTLE, SLOW_DISK, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE -> false;
+        };
     }
 
     public void recordBlockedByClog() {

@@ -1,6 +1,7 @@
 package kvctl.node.health;
 
 import kvctl.protocol.Fault;
+import kvctl.protocol.FaultKind;
 
 /** How far an injected fault keeps a link or a node from taking part in a majority, in increasing order. */
 public enum FaultEffect {
@@ -22,26 +23,30 @@ public enum FaultEffect {
     private static final int MIN_HARMLESS_CLOCK_PERMILLE = 500;
     private static final int MAX_HARMLESS_CLOCK_PERMILLE = 2_000;
 
-    /** Returns the effect of a rule. A kind that is not listed here disrupts, so that nothing is promised about it. */
+    /** Returns the effect of a rule. {@link #DISRUPTS} is the safe choice for a new kind, because it promises nothing. */
     public static FaultEffect of(Fault rule) {
-        if (rule instanceof Fault.Cut
-                || rule instanceof Fault.Clog
-                || rule instanceof Fault.Drop drop && drop.chance() == Fault.CERTAIN) {
-            return BLOCKS;
-        }
-        if (rule instanceof Fault.FullDisk || rule instanceof Fault.Duplicate) {
-            return NONE;
-        }
-        boolean isHarmless =
-                rule instanceof Fault.Delay delay && delay.delayMs() + delay.jitterMs() <= MAX_HARMLESS_DELAY_MS
-                        || rule instanceof Fault.Reorder reorder && reorder.withinMs() <= MAX_HARMLESS_DELAY_MS
-                        || rule instanceof Fault.SlowDisk disk && disk.syncMs() <= MAX_HARMLESS_DELAY_MS
-                        || rule instanceof Fault.Drop drop && drop.chance() <= MAX_HARMLESS_LOSS
-                        || rule instanceof Fault.Throttle throttle && throttle.bytesPerS() >= MIN_HARMLESS_BYTES_PER_S
-                        || rule instanceof Fault.ClockJump jump && jump.offsetMs() >= 0
-                        || rule instanceof Fault.ClockRate rate
-                                && rate.permille() >= MIN_HARMLESS_CLOCK_PERMILLE
-                                && rate.permille() <= MAX_HARMLESS_CLOCK_PERMILLE;
+        return switch (FaultKind.of(rule)) {
+            case CUT, CLOG -> BLOCKS;
+            case FULL_DISK, DUPLICATE -> NONE;
+            case FAILING_DISK -> DISRUPTS;
+            case DROP -> {
+                int chance = ((Fault.Drop) rule).chance();
+                yield chance == Fault.CERTAIN ? BLOCKS : slowsIf(chance <= MAX_HARMLESS_LOSS);
+            }
+            case DELAY ->
+                slowsIf(((Fault.Delay) rule).delayMs() + ((Fault.Delay) rule).jitterMs() <= MAX_HARMLESS_DELAY_MS);
+            case REORDER -> slowsIf(((Fault.Reorder) rule).withinMs() <= MAX_HARMLESS_DELAY_MS);
+            case SLOW_DISK -> slowsIf(((Fault.SlowDisk) rule).syncMs() <= MAX_HARMLESS_DELAY_MS);
+            case THROTTLE -> slowsIf(((Fault.Throttle) rule).bytesPerS() >= MIN_HARMLESS_BYTES_PER_S);
+            case CLOCK_JUMP -> slowsIf(((Fault.ClockJump) rule).offsetMs() >= 0);
+            case CLOCK_RATE -> {
+                int permille = ((Fault.ClockRate) rule).permille();
+                yield slowsIf(permille >= MIN_HARMLESS_CLOCK_PERMILLE && permille <= MAX_HARMLESS_CLOCK_PERMILLE);
+            }
+        };
+    }
+
+    private static FaultEffect slowsIf(boolean isHarmless) {
         return isHarmless ? SLOWS : DISRUPTS;
     }
 

@@ -68,7 +68,13 @@ public final class ShardReader {
         }
         totalBytesServed += row.length;
         long ttlMs = KvRowCodec.remainingTtlMs(row, shard.estimateShardClockMs(nowMs.getAsLong()));
-        return new Response.Value(KvRowCodec.value(row), shard.keyVersionOf(row), groupId, tables.lastApplied(), ttlMs);
+        return switch (request.op()) {
+            case GET ->
+                new Response.Value(
+                        KvRowCodec.value(row), shard.keyVersionOf(row), groupId, tables.lastApplied(), ttlMs);
+            case SCAN, PUT, APPEND, DELETE, CAS ->
+                throw new IllegalArgumentException(request.op() + " does not read one key");
+        };
     }
 
     /** Returns the size of a key's row without reading it, or 0 if there is none. */

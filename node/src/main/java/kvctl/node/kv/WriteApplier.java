@@ -258,13 +258,17 @@ public final class WriteApplier {
         boolean conditionHolds = switch (write.op()) {
             case CAS -> version == write.expectedVersion();
             case DELETE -> old != null && (write.expectedVersion() == 0 || version == write.expectedVersion());
-            default -> true;
+            case PUT, APPEND -> true;
+            case GET, SCAN -> throw new IllegalArgumentException(write.op() + " is not a write");
         };
         if (!conditionHolds) {
             return new CachedWriteResult(CachedWriteResult.UNCHANGED, version, index, shard.version);
         }
-        boolean isAppend = write.op() == Op.APPEND;
-        byte[] value = isAppend ? KvRowCodec.valueWithSuffix(old, write.value()) : write.value();
+        byte[] value = switch (write.op()) {
+            case PUT, CAS, DELETE -> write.value();
+            case APPEND -> KvRowCodec.valueWithSuffix(old, write.value());
+            case GET, SCAN -> throw new IllegalArgumentException(write.op() + " is not a write");
+        };
         if (value.length > Limits.MAX_VALUE_BYTES) {
             return new CachedWriteResult(CachedWriteResult.VALUE_TOO_LARGE, value.length, index);
         }
@@ -272,7 +276,12 @@ public final class WriteApplier {
         if (write.op() == Op.DELETE) {
             keys.delete(shard, key, old);
         } else {
-            keys.replaceValue(shard, key, old, value, isAppend ? KvRowCodec.expiryMs(old) : KvRowCodec.NO_EXPIRY);
+            keys.replaceValue(
+                    shard,
+                    key,
+                    old,
+                    value,
+                    write.op().extendsValue() ? KvRowCodec.expiryMs(old) : KvRowCodec.NO_EXPIRY);
         }
         return new CachedWriteResult(CachedWriteResult.WRITTEN, shard.version, index, value.length);
     }
@@ -319,7 +328,7 @@ public final class WriteApplier {
                 || isRequestIdUsed(shard, write.tag())) {
             return false;
         }
-        if (write.op() == Op.APPEND) {
+        if (write.op().extendsValue()) {
             // Half of the size limit is left to the commands in the backlog, which may all enlarge this key's value.
             int sizeBytes = write.value().length + keys.rowBytes(shard, write.key());
             return Math.max(sizeBytes, backlog.bytes()) < Limits.MAX_VALUE_BYTES / 2;

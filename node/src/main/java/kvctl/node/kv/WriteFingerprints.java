@@ -5,7 +5,6 @@ import com.dynatrace.hash4j.hashing.Hashing;
 import kvctl.node.kv.command.DeduplicatedCommand;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.node.kv.command.WriteCommand;
-import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Txn;
 
@@ -65,7 +64,7 @@ final class WriteFingerprints {
         boolean isTxn = command instanceof TxnCommand;
         return switch (result.kind()) {
             case CachedWriteResult.WRITTEN ->
-                write == null ? !isTxn : write.op() == Op.APPEND || write.value().length == result.detail();
+                write == null ? !isTxn : write.op().extendsValue() || write.value().length == result.detail();
             case CachedWriteResult.UNCHANGED ->
                 write == null ? !isTxn : write.op().hasVersion();
             case CachedWriteResult.VALUE_TOO_LARGE -> true;

@@ -15,6 +15,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
+import kvctl.protocol.FaultKind;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -140,16 +141,16 @@ public final class ListFaultsCommand implements Callable<Integer> {
     }
 
     private static char linkMatrixSymbolFor(Fault.OfLink rule) {
-        if (rule instanceof Fault.Cut) {
-            return 'x';
-        } else if (rule instanceof Fault.Clog) {
-            return 'o';
-        } else if (rule instanceof Fault.Drop) {
-            return '%';
-        } else if (rule instanceof Fault.Delay || rule instanceof Fault.Throttle) {
-            return '~';
-        }
-        return rule instanceof Fault.Duplicate ? '2' : '^';
+        return switch (FaultKind.of(rule)) {
+            case CUT -> 'x';
+            case CLOG -> 'o';
+            case DROP -> '%';
+            case DELAY, THROTTLE -> '~';
+            case DUPLICATE -> '2';
+            case REORDER -> '^';
+            case SLOW_DISK, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE ->
+                throw new IllegalArgumentException(rule + " is not a link fault");
+        };
     }
 
     private static char moreSevereSymbol(char one, char other) {

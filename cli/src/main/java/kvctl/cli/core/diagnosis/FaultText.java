@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import kvctl.protocol.Fault;
+import kvctl.protocol.FaultKind;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 
@@ -31,33 +32,34 @@ public final class FaultText {
 
     /** Returns whether the rules decide at random what happens to a message, so that their seed matters. */
     public static boolean isRandom(Collection<Fault> rules) {
-        return rules.stream()
-                .anyMatch(rule -> rule instanceof Fault.Reorder
-                        || rule instanceof Fault.Delay delay && delay.jitterMs() > 0
-                        || rule instanceof Fault.Drop drop && drop.chance() < Fault.CERTAIN
-                        || rule instanceof Fault.Duplicate duplicate && duplicate.chance() < Fault.CERTAIN);
+        return rules.stream().anyMatch(rule -> switch (FaultKind.of(rule)) {
+            case REORDER -> true;
+            case DELAY -> ((Fault.Delay) rule).jitterMs() > 0;
+            case DROP -> ((Fault.Drop) rule).chance() < Fault.CERTAIN;
+            case DUPLICATE -> ((Fault.Duplicate) rule).chance() < Fault.CERTAIN;
+            case CUT, CLOG, THROTTLE, SLOW_DISK, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE -> false;
+        });
     }
 
     /** Returns the description as a sentence. */
     public String describe() {
         Fault rule = rules.get(0);
-        if (rule instanceof Fault.Cut) {
-            return describeCut();
-        } else if (rule instanceof Fault.Delay delay) {
-            return "Messages " + describeLinks() + " are delayed by " + Durations.format(delay.delayMs())
-                    + (delay.jitterMs() == 0 ? "." : ", give or take " + Durations.format(delay.jitterMs()) + ".");
-        } else if (rule instanceof Fault.Drop drop) {
-            return describeShare(drop.chance()) + " are dropped.";
-        } else if (rule instanceof Fault.Duplicate duplicate) {
-            return describeShare(duplicate.chance()) + " arrive twice.";
-        } else if (rule instanceof Fault.Reorder reorder) {
-            return describeShare(reorder.chance()) + " arrive out of order.";
-        } else if (rule instanceof Fault.Throttle throttle) {
-            return "Traffic " + describeLinks() + " is limited to " + throttle.bytesPerS() + " bytes per second.";
-        } else if (rule instanceof Fault.Clog) {
-            return "Messages " + describeLinks() + " are held back until the fault is healed.";
-        }
-        return describeNodeFault(rule);
+        return switch (FaultKind.of(rule)) {
+            case CUT -> describeCut();
+            case DELAY -> {
+                Fault.Delay delay = (Fault.Delay) rule;
+                yield "Messages " + describeLinks() + " are delayed by " + Durations.format(delay.delayMs())
+                        + (delay.jitterMs() == 0 ? "." : ", give or take " + Durations.format(delay.jitterMs()) + ".");
+            }
+            case DROP -> describeShare(((Fault.Drop) rule).chance()) + " are dropped.";
+            case DUPLICATE -> describeShare(((Fault.Duplicate) rule).chance()) + " arrive twice.";
+            case REORDER -> describeShare(((Fault.Reorder) rule).chance()) + " arrive out of order.";
+            case THROTTLE ->
+                "Traffic " + describeLinks() + " is limited to " + ((Fault.Throttle) rule).bytesPerS()
+                        + " bytes per second.";
+            case CLOG -> "Messages " + describeLinks() + " are held back until the fault is healed.";
+            case SLOW_DISK, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE -> describeNodeFault(rule);
+        };
     }
 
     private String describeNodeFault(Fault rule) {
@@ -66,18 +68,24 @@ public final class FaultText {
                 .toList());
         boolean isOne = rules.size() == 1;
         String clocks = (isOne ? "The clock of " : "The clocks of ") + nodes;
-        if (rule instanceof Fault.SlowDisk slow) {
-            return "Each disk sync of " + nodes + " takes " + Durations.format(slow.syncMs()) + " longer.";
-        } else if (rule instanceof Fault.ClockJump jump) {
-            return clocks + (jump.offsetMs() < 0 ? " jumped back by " : " jumped forward by ")
-                    + Durations.format(Math.abs(jump.offsetMs())) + ".";
-        } else if (rule instanceof Fault.ClockRate rate) {
-            return clocks + (isOne ? " runs at " : " run at ") + formatPercent(rate.permille() * 10)
-                    + " of the normal speed.";
-        } else if (rule instanceof Fault.FullDisk) {
-            return isOne ? "The disk of " + nodes + " is full." : "The disks of " + nodes + " are full.";
-        }
-        return nodes + " will crash at the next write, because " + (isOne ? "its disk fails." : "their disks fail.");
+        return switch (FaultKind.of(rule)) {
+            case SLOW_DISK ->
+                "Each disk sync of " + nodes + " takes " + Durations.format(((Fault.SlowDisk) rule).syncMs())
+                        + " longer.";
+            case CLOCK_JUMP -> {
+                Fault.ClockJump jump = (Fault.ClockJump) rule;
+                yield clocks + (jump.offsetMs() < 0 ? " jumped back by " : " jumped forward by ")
+                        + Durations.format(Math.abs(jump.offsetMs())) + ".";
+            }
+            case CLOCK_RATE ->
+                clocks + (isOne ? " runs at " : " run at ") + formatPercent(((Fault.ClockRate) rule).permille() * 10)
+                        + " of the normal speed.";
+            case FULL_DISK -> isOne ? "The disk of " + nodes + " is full." : "The disks of " + nodes + " are full.";
+            case FAILING_DISK ->
+                nodes + " will crash at the next write, because " + (isOne ? "its disk fails." : "their disks fail.");
+            case CUT, DELAY, DROP, DUPLICATE, REORDER, CLOG, THROTTLE ->
+                throw new IllegalArgumentException(rule + " is a link fault");
+        };
     }
 
     /** Names the sides of a partition. A one-way cut, a bridge and a ring have none, and are described by links. */

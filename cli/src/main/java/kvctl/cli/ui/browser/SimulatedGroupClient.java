@@ -147,6 +147,9 @@ final class SimulatedGroupClient {
             Request.Write write =
                     entry.kind() == Entry.EntryKind.COMMAND && entry.index() <= applied ? decodeWrite(entry) : null;
             if (write != null && Arrays.equals(write.key(), Bytes.fromText(key)) && !isDuplicate(node, entry)) {
+                if (write.op() != Op.PUT && write.op() != Op.APPEND && write.op() != Op.DELETE) {
+                    throw new IllegalArgumentException(write.op() + " is not simulated");
+                }
                 String before = write.op() == Op.APPEND && value != null ? value : "";
                 value = write.op() == Op.DELETE ? null : before + Bytes.toText(write.value());
             }

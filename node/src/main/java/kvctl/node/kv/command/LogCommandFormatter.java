@@ -74,7 +74,8 @@ public final class LogCommandFormatter {
             case DELETE -> "delete " + key;
             case APPEND -> key + "+=" + abbreviate(write.value(), MAX_VALUE_BYTES) + describeRequestId(write.tag());
             case CAS -> key + "=" + abbreviate(write.value(), MAX_VALUE_BYTES) + " if v" + write.expectedVersion();
-            default -> key + "=" + abbreviate(write.value(), MAX_VALUE_BYTES);
+            case PUT -> key + "=" + abbreviate(write.value(), MAX_VALUE_BYTES);
+            case GET, SCAN -> throw new IllegalArgumentException(write.op() + " is not a write");
         };
     }
 

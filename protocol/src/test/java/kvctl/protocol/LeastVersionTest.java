@@ -1,0 +1,35 @@
+package kvctl.protocol;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Checks that no new operation or fault claims a protocol version whose nodes cannot decode it. */
+final class LeastVersionTest {
+    // Update these two constants only at a release.
+    private static final int RELEASED_VERSION = 11;
+    private static final String RELEASED_NAMES =
+            "GET|SCAN|PUT|APPEND|DELETE|CAS|CUT|DELAY|DROP|DUPLICATE|REORDER|CLOG|THROTTLE|(SLOW|FULL|FAILING)_DISK|CLOCK_(JUMP|RATE)";
+
+    @Test
+    void newOperationsAndFaultsNeedAnUnreleasedVersion() {
+        Stream.of(Op.values()).forEach(op -> check(op, op.leastVersion()));
+        Stream.of(FaultKind.values()).forEach(kind -> check(kind, kind.leastVersion()));
+    }
+
+    @Test
+    void operationsHaveDistinctCodes() {
+        assertThat(Op.values())
+                .allMatch(op -> Op.fromWireCode(op.wireCode()) == op && (!op.writes() || Op.ofLog(op.logCode()) == op));
+    }
+
+    private static void check(Enum<?> constant, int version) {
+        boolean isReleased = constant.name().matches(RELEASED_NAMES);
+        assertThat(version)
+                .as("the protocol version that introduces %s", constant)
+                .isBetween(
+                        isReleased ? Hello.OLDEST_VERSION : RELEASED_VERSION + 1,
+                        isReleased ? RELEASED_VERSION : Hello.VERSION);
+    }
+}
