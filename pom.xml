@@ -272,8 +272,9 @@
           <version>3.15.0</version>
           <configuration>
             <parameters>true</parameters>
-            <!-- The linters run in .checks.xml, so no annotation processing is needed here. -->
+            <!-- The linters run in .checks.xml, so neither annotation processing nor warnings are needed here. -->
             <proc>none</proc>
+            <showWarnings>false</showWarnings>
             <compilerArgs>
               <!-- String concatenation with invokedynamic costs a one-shot command a fifth of its run time, and slows
                    down node startup. -->

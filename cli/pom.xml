@@ -125,12 +125,14 @@
         </configuration>
       </plugin>
       <plugin>
+        <!-- Only this module uses the plugin, so .mvn/jvm.config silences the warning that it is not thread-safe. -->
         <groupId>org.teavm</groupId>
         <artifactId>teavm-maven-plugin</artifactId>
         <version>${teavm.version}</version>
         <executions>
           <execution>
-            <phase>process-classes</phase>
+            <!-- Unit tests do not need the in-browser simulator, so `mvn test` does not wait for it. -->
+            <phase>prepare-package</phase>
             <goals>
               <goal>compile</goal>
             </goals>
@@ -384,8 +386,7 @@
   </build>
   <profiles>
     <profile>
-      <!-- Limits the integration tests to those tagged "smoke"; see the profile of this name in the parent POM. The
-           in-browser simulator is compiled after the unit tests, so that `mvn test` does not wait for it. -->
+      <!-- Limits the integration tests to those tagged "smoke"; see the profile of this name in the parent POM. -->
       <id>quick</id>
       <activation>
         <property>
@@ -394,15 +395,6 @@
       </activation>
       <build>
         <plugins>
-          <plugin>
-            <groupId>org.teavm</groupId>
-            <artifactId>teavm-maven-plugin</artifactId>
-            <executions>
-              <execution>
-                <phase>prepare-package</phase>
-              </execution>
-            </executions>
-          </plugin>
           <plugin>
             <artifactId>maven-failsafe-plugin</artifactId>
             <executions>

@@ -607,6 +607,14 @@ final class LayeringTest {
             .because("Windows needs retries, and macOS needs a flush of the drive");
 
     @ArchTest
+    static final ArchRule onlyTheBuilderConstructsServiceSettings = noClasses()
+            .that()
+            .haveNameNotMatching(".*\\.(ServiceBuilder|Topology\\$Service)")
+            .should()
+            .callConstructorWhere(target(owner(nameMatching(".*\\.Topology\\$Service"))))
+            .because("a released constructor still compiles when a setting is added, and would drop it");
+
+    @ArchTest
     static final ArchRule topLevelPackagesHaveNoCycles = slices().matching("kvctl.(*)..")
             .should()
             .beFreeOfCycles()
