@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -31,6 +32,7 @@ final class CommandsPageTest {
     private static final String REGENERATE_PROPERTY = "kvctl.write";
 
     private final StringBuilder page = new StringBuilder();
+    private final Map<String, String> firstCommandByDescription = new HashMap<>();
 
     @Test
     void commandReferenceMatchesHelpTexts() throws IOException {
@@ -130,7 +132,16 @@ final class CommandsPageTest {
             }
         }
         page.append(rows.isEmpty() ? "" : "\n| | |\n|---|---|\n");
-        rows.forEach(each -> appendTableRow("`" + each[0] + "`", each[1]));
+        String name = command.qualifiedName().replaceFirst("^kvctl ", "");
+        for (String[] each : rows) {
+            // A long description that several commands share appears once.
+            String first = firstCommandByDescription.putIfAbsent(each[0] + each[1], name);
+            appendTableRow(
+                    "`" + each[0] + "`",
+                    first == null || each[1].length() < 80
+                            ? each[1]
+                            : "See [" + first + "](#" + headingAnchor(first) + ").");
+        }
     }
 
     private static boolean isVisibleAndNotInherited(OptionSpec option) {

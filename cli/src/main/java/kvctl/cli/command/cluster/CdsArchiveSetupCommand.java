@@ -19,7 +19,7 @@ import picocli.CommandLine.Command;
         name = "setup",
         header = "Prepare kvctl for this version of Java, so that nodes and commands start faster.",
         description = {
-            "%nWrites class data sharing archives to $XDG_CACHE_HOME/kvctl or ~/.cache/kvctl (about 60"
+            "%nWrites class data sharing archives to $XDG_CACHE_HOME/kvctl or ~/.cache/kvctl (about 80"
                     + " MB). install.sh runs",
             "this; after a Java or kvctl update, it runs in the background when a cluster is next"
                     + " stopped. Deleting them is",
