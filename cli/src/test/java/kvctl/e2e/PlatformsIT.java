@@ -12,13 +12,13 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.BuildArtifacts;
+import kvctl.cluster.local.ClusterDir;
 import kvctl.platform.OperatingSystem;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
-import kvctl.cluster.local.ClusterDir;
 
 /** Runs tests with the code for other operating systems: that for macOS on Linux itself, and that for Windows under Wine. */
 @Tag("long")
