@@ -162,6 +162,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
 
     /** Estimates the heap of a part. The request line counts again for its decoded parameters and their bytes. */
     private static int heapBytesOf(HttpObject part) {
+        if (LastHttpContent.EMPTY_LAST_CONTENT.equals(part)) {
+            return 0;
+        }
         return part.decoderResult() instanceof HttpMessageDecoderResult head
                 ? REQUEST_BYTES
                         + 3 * head.initialLineLength()

@@ -97,9 +97,13 @@ public final class ConnectionAccount {
 
     /** Changes the charge for the heap that unfinished requests hold, or returns false if an increase does not fit. */
     public boolean tryAdjustRequests(int deltaBytes) {
-        boolean fits = deltaBytes == 0 || limiter == null || limiter.tryAdjustRequests(deltaBytes);
+        boolean fits = deltaBytes == 0 || limiter == null || limiter.tryAdjustRequests(channel, deltaBytes);
         requestBytes += fits ? deltaBytes : 0;
         return fits;
+    }
+
+    int requestBytes() {
+        return requestBytes;
     }
 
     /** Does for the parsed input on the heap what {@link #updateReadBuffer} does for a read buffer. */
@@ -124,7 +128,7 @@ public final class ConnectionAccount {
     public void close() {
         if (limiter != null) {
             limiter.tryAdjustReadBuffers(-readBufferBytes);
-            limiter.tryAdjustRequests(-requestBytes);
+            limiter.tryAdjustRequests(channel, -requestBytes);
             if (heapBytes > 0) {
                 limiter.release(heapBytes);
             }

@@ -143,7 +143,7 @@ public final class ConnectionLimiter {
     @Nullable
     String tryCharge(Channel channel, int connections, int bytes) {
         while (!fits(connections, bytes)) {
-            if (!unauthenticated.evictSurplus(channel)) {
+            if (!unauthenticated.evictSurplus(channel) && !unauthenticated.evictLongRequest(channel)) {
                 return describeLimit(admittedCount + connections > files.maxConnections());
             }
         }
@@ -194,10 +194,13 @@ public final class ConnectionLimiter {
     }
 
     /** Changes the heap that unfinished HTTP and RESP requests hold, or returns false if an increase does not fit. */
-    boolean tryAdjustRequests(int deltaBytes) {
+    boolean tryAdjustRequests(Channel channel, int deltaBytes) {
         long excess = Math.max(requestBytes + deltaBytes, RESERVED_REQUEST_BYTES)
                 - Math.max(requestBytes, RESERVED_REQUEST_BYTES);
         if (excess > 0 && !fits(0, (int) excess)) {
+            if (unauthenticated.evictLongRequest(channel)) {
+                return tryAdjustRequests(channel, deltaBytes);
+            }
             reportRejection(describeLimit(false));
             return false;
         }

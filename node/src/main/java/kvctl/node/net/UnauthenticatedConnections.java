@@ -15,6 +15,8 @@ import java.util.Set;
  * confined to the event loop.
  */
 public final class UnauthenticatedConnections {
+    private static final int MAX_SHORT_REQUEST_BYTES = 8 << 10;
+
     private final int maxConnections;
     private final Set<Channel> all = new LinkedHashSet<>();
     private final Set<Channel> started = new LinkedHashSet<>();
@@ -50,6 +52,19 @@ public final class UnauthenticatedConnections {
         }
         evict(all.stream().filter(each -> each != spared).findFirst().orElseThrow());
         return true;
+    }
+
+    /** Evicts the oldest connection other than {@code spared} with a long unfinished request, if there is one. */
+    boolean evictLongRequest(Channel spared) {
+        for (Channel each : started) {
+            ConnectionAccount account = ConnectionAccount.of(each);
+            if (!each.equals(spared) && account.requestBytes() > MAX_SHORT_REQUEST_BYTES) {
+                account.close();
+                evict(each);
+                return true;
+            }
+        }
+        return false;
     }
 
     private void evict(Channel channel) {
