@@ -36,12 +36,12 @@ public final class PeerHeartbeats {
 
     /**
      * Runs a task once per interval until the channel closes. Intervals that this process misses while it is paused
-     * are not made up for. All channels tick at multiples of the interval, because waking a thread costs more than a
+     * are not made up for. The ticks converge on multiples of the interval, because waking a thread costs more than a
      * heartbeat.
      */
     static void scheduleTicks(Channel channel, Runnable task) {
         long intervalNs = TimeUnit.MILLISECONDS.toNanos(INTERVAL_MS);
-        long delayNs = intervalNs * 3 / 2 - Math.floorMod(System.nanoTime() + intervalNs / 2, intervalNs);
+        long delayNs = intervalNs - Math.min(Math.floorMod(System.nanoTime(), intervalNs), intervalNs / 10);
         channel.eventLoop()
                 .schedule(
                         () -> {
