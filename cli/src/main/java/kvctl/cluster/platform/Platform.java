@@ -81,6 +81,10 @@ public interface Platform {
     /** Returns a builder that runs a line in the system shell. */
     ProcessBuilder shell(String line);
 
+    default String defaultEditor() {
+        return "vi";
+    }
+
     /** Quotes a string, if necessary, so that the system shell reads it literally as one argument. */
     String quote(String value);
 

@@ -16,6 +16,7 @@ final class WindowsJob implements ProgramTree, CommandTree {
     private static final int BASIC_PROCESS_ID_LIST = 3;
     private static final int EXTENDED_LIMIT_INFORMATION = 9;
     private static final int LIMIT_KILL_ON_JOB_CLOSE = 0x2000;
+    private static final int STATUS_CONTROL_C_EXIT = 0xC000013A;
     private static final int KILLED_EXIT_CODE = 128 + 9;
     private static final int MAX_LISTED_PROCESSES = 1024;
 
@@ -102,7 +103,7 @@ final class WindowsJob implements ProgramTree, CommandTree {
 
     @Override
     public Set<String> takeGroupSignals() {
-        return Set.of();
+        return !root.isAlive() && root.exitValue() == STATUS_CONTROL_C_EXIT ? Set.of("INT") : Set.of();
     }
 
     @Override

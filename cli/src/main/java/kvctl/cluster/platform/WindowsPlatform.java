@@ -92,6 +92,11 @@ final class WindowsPlatform implements Platform {
     }
 
     @Override
+    public String defaultEditor() {
+        return "notepad";
+    }
+
+    @Override
     public String quote(String value) {
         return WindowsCommandLine.quote(value);
     }

@@ -74,6 +74,8 @@ final class SignalForwarder implements AutoCloseable {
     }
 
     private void forwardLater(String name) {
+        // The command may exit during the delay, and Windows does not tell that it had received the signal too.
+        recordStop(name, StopScope.COMMAND);
         CompletableFuture.delayedExecutor(FORWARDING_DELAY_MS, TimeUnit.MILLISECONDS)
                 .execute(() -> forwardUnlessSentToGroup(name));
     }

@@ -311,12 +311,12 @@ public final class MetaCommands {
             last = entry.line().startsWith("\\e") ? last : entry.line();
         }
         Map<String, String> env = shell.console().env();
-        String editor = env.getOrDefault("VISUAL", env.getOrDefault("EDITOR", "vi"));
+        String editor = env.getOrDefault("VISUAL", env.getOrDefault("EDITOR", Platform.CURRENT.defaultEditor()));
         try {
             Path file = Files.createTempFile("kvctl-", ".kv");
             try {
                 Files.write(file, Bytes.fromText(last + "\n"));
-                if (runShellCommand(editor + " '" + file + "'") != 0) {
+                if (runShellCommand(editor + " " + Platform.CURRENT.quote(file.toString())) != 0) {
                     return;
                 }
                 String edited = Bytes.toText(Files.readAllBytes(file)).strip();
