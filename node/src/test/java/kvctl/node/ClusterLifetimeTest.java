@@ -27,10 +27,12 @@ import kvctl.protocol.KeyEvent.Scope;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that nothing that a client keeps from one cluster is applied to another with the same name and addresses. */
+@Tag("slow")
 final class ClusterLifetimeTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

@@ -12,12 +12,14 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that real nodes replace connections whose traffic is dropped silently, while new connections work. */
 @Timeout(300)
+@Tag("slow")
 class DeadConnectionTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final String SETTINGS = "{ heartbeat: 50ms, election: 500ms }";

@@ -27,6 +27,7 @@ import kvctl.protocol.Response.Code;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -37,6 +38,7 @@ import org.slf4j.LoggerFactory;
  * keeps serving other clients (HAZARDS A6).
  */
 @Timeout(600)
+@Tag("slow")
 class HostileClientTest {
     /**
      * The node's timeout for stalled clients. It is short enough for a test, but long enough for a client that a busy

@@ -43,6 +43,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests {@code /v1/keys} on n1. Group g1 is on n1, and group g2 is on n2. */
+@Tag("slow")
 final class HttpListTest {
     private static final String GROUPS = "{ g1: [n1], g2: [n2] }";
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -139,7 +140,6 @@ final class HttpListTest {
 
     @ParameterizedTest
     @EnumSource(Freshness.Level.class)
-    @Tag("slow")
     void scansAndListsAreCompleteAndListsMergeShardsWithEveryDefaultLevel(
             Freshness.Level level, @TempDir Path otherDirectory) throws Exception {
         String settings = TestCluster.STABLE_LEADER_SETTINGS + "\nanswer_within: 60s\nread: "
@@ -205,7 +205,6 @@ final class HttpListTest {
     }
 
     @Test
-    @Tag("slow")
     void A1_largeValuesStayWithinTheBudgetWhileClientsStall(@TempDir Path otherDirectory) throws Exception {
         Map<byte[], byte[]> expected = new TreeMap<>(Arrays::compareUnsigned);
         for (int i = 0; i < 12; i++) {
@@ -243,7 +242,6 @@ final class HttpListTest {
     }
 
     @Test
-    @Tag("slow")
     void A1_listsThatWaitForAnUnavailableGroupLeaveMemoryForLargeWrites(@TempDir Path otherDirectory) throws Exception {
         String settings = TestCluster.STABLE_LEADER_SETTINGS + "\nanswer_within: 60s";
         List<RawClient> waiting = new ArrayList<>();

@@ -10,12 +10,14 @@ import java.time.Duration;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests a three-node cluster with {@code storage: memory}, in which nodes persist only their Raft hard state. */
 @Timeout(600)
+@Tag("slow")
 class InMemoryStorageTest {
     @TempDir
     Path directory;

@@ -15,12 +15,14 @@ import kvctl.client.Result;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests paginated reads from a point-in-time snapshot of a shard while the nodes keep processing writes. */
 @Timeout(600)
+@Tag("slow")
 class ShardSnapshotReadTest {
     private static final int KEY_COUNT = 1500;
     private static final int SHARD = 3;

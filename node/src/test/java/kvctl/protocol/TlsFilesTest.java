@@ -29,6 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests that {@link Tls} reads the files that OpenSSL and editors write, and names the cause if one is unusable. */
+@Tag("slow")
 final class TlsFilesTest {
     private static final String EC_KEY = "openssl ecparam -name prime256v1 -genkey";
 
@@ -202,7 +203,6 @@ final class TlsFilesTest {
     }
 
     @Test
-    @Tag("slow")
     void certificateSignedByIntermediateCaCarriesItsChain() throws Exception {
         createChain();
         run("cat root.pem mid.pem > ca.pem; cp mid-key.pem ca-key.pem; rm root-key.pem mid-key.pem");

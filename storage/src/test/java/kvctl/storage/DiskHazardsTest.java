@@ -32,9 +32,11 @@ import kvctl.storage.wal.FileMetadataStore;
 import kvctl.storage.wal.HardStateFile;
 import kvctl.storage.wal.RecordCodec;
 import kvctl.storage.xodus.XodusLogFiles;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the ordering of writes and syncs, I/O error handling and startup checks in a real data directory. */
+@Tag("slow")
 class DiskHazardsTest extends DiskFixture {
     /** The timeout is generous because a child JVM has to start. */
     private static final Duration CHILD_TIMEOUT = Duration.ofSeconds(60);

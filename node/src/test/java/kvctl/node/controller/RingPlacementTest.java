@@ -15,11 +15,13 @@ import kvctl.protocol.HashRing;
 import kvctl.protocol.Placement;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Tests the properties of consistent hashing on the real controller, with random names, weights and sizes. */
+@Tag("slow")
 final class RingPlacementTest {
     private static final Placement RING = new Placement(Placement.DEFAULT_VNODES);
 

@@ -47,6 +47,7 @@ import kvctl.raft.Entry;
 import kvctl.raft.Message;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -54,6 +55,7 @@ import org.junit.jupiter.api.condition.OS;
 
 /** Tests the outbound link from node 1 to node 2, which the test simulates with a server socket. */
 @Timeout(600)
+@Tag("slow")
 class PeerConnectionsTest {
     private ServerSocket serverSocket;
     private EventLoopGroup eventLoops;

@@ -21,6 +21,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.sim.LinkFaults;
 import kvctl.sim.Simulation;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -28,6 +29,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests pausing and slowing a migration in each phase, and what nodes report about it. */
+@Tag("slow")
 class MigrationPauseTest {
     private static final long TIMEOUT_MS = 20_000;
     private static final int SOURCE = 1;

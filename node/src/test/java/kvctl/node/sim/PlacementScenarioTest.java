@@ -26,6 +26,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests automatic placement with the timing of real nodes. */
+@Tag("slow")
 class PlacementScenarioTest {
     private static final long MINUTE_MS = 60_000;
     private static final String REPAIRABLE = "replace_after: 5s\ncontroller: [n1, n2, n4]\n";
@@ -449,7 +450,6 @@ class PlacementScenarioTest {
     }
 
     /** Prints the results for the manual's table on large clusters. */
-    @Tag("slow")
     @ParameterizedTest
     @CsvSource({"10, 25", "100, 250"})
     void largeClusterRecoversFromALostZoneAndBalancesWithinAMinute(int nodes, int groups) {

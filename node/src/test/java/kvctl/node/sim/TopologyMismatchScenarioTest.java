@@ -14,6 +14,7 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
 import kvctl.sim.Simulation;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Tests that a node with a different topology cannot give a simulated cluster a second shard map, and that replicas are
  * deleted only if their group confirms the map.
  */
+@Tag("slow")
 class TopologyMismatchScenarioTest {
     private static final long TIMEOUT_MS = 60_000;
     private static final int WIPED = 1;

@@ -8,10 +8,12 @@ import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the steps of {@code node add} that need no node process. */
+@Tag("slow")
 final class NodeAddCommandTest {
     @Test
     void rebalancingGivesItsReasonAndTheOptionThatAvoidsIt(@TempDir Path home) throws IOException {

@@ -32,6 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests the shard commands against a fake node: their output streams, formats and exit codes, and the requests they
  * send to the controller.
  */
+@Tag("slow")
 final class ShardCommandsTest extends FakeNodeTestBase {
     private final FakeShardedCluster cluster = node.enableSharding();
 
@@ -280,7 +281,6 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         assertError(2, "Group 'g3' exists.", "join", "--yes", "g3", "n2");
     }
 
-    @Tag("slow")
     @Test
     void timedOutChangeExitsWithCode6ForUnknownOutcome() {
         cluster.controller = request -> request.planOnly()

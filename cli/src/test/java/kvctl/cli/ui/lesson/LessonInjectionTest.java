@@ -16,12 +16,14 @@ import kvctl.cli.ui.browser.SimulatedLessonClusters;
 import kvctl.cli.ui.lesson.LessonRecorder.ParsedCommand;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Property-based tests against argument injection. A lesson runs once with a harmless value and then with hostile ones.
  * The real argument parser must see the same commands, options and operands each time, apart from that value.
  */
+@Tag("slow")
 final class LessonInjectionTest {
     private static final long SEED = Long.getLong("kvctl.seed", 1);
     private static final int RANDOM_VALUES_PER_VARIABLE = 10;

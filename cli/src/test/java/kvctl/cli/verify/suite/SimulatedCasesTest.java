@@ -26,6 +26,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * selects cases in the same way as the command does, {@code -Dkvctl.seeds=N} runs the first N seeds, and
  * {@code -Dkvctl.seed=N} runs only seed N.
  */
+@Tag("slow")
 final class SimulatedCasesTest {
     private static final SeedRange SEEDS = SeedRange.fromProperties(System.getProperties(), Rounds.SCENARIO_SEEDS);
 
