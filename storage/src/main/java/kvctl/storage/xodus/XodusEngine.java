@@ -308,6 +308,9 @@ public final class XodusEngine implements StorageEngine {
         runWithWriteLock(() -> {
             idleMaintenanceCalls = isIdle ? Math.min(IDLE_MAINTENANCE_CALLS, idleMaintenanceCalls + 1) : 0;
             cleaner.setLoad(idleMaintenanceCalls == IDLE_MAINTENANCE_CALLS, openViewCount.get() > 0);
+            if (!files.areWritesDisabled()) {
+                files.retryDeletions(Long.MAX_VALUE);
+            }
         });
         scheduleCleaning();
     }

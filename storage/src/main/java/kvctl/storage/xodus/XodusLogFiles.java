@@ -309,7 +309,6 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
 
     @Override
     protected void syncImpl() {
-        retryDeletions(Long.MAX_VALUE);
         long end = endAddress;
         runIoRecordingFailure(
                 "trailer",
@@ -379,7 +378,7 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
         });
     }
 
-    private void retryDeletions(long requiredFrom) {
+    void retryDeletions(long requiredFrom) {
         if (!undeletedFiles.isEmpty()) {
             runIoRecordingFailure("remove", () -> deleteRemovedFiles(requiredFrom));
         }

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -55,7 +56,7 @@ final class SimulatedFileSystem extends LogFileSystem {
     private @Nullable Fault scheduledFault;
     private @Nullable Fault injectedFault;
     private int remainingCalls;
-    private int deletionAttempts;
+    private final Map<Path, Integer> deletionAttempts = new HashMap<>();
     private int callsAfterFault;
     private long writtenBytes;
 
@@ -166,7 +167,7 @@ final class SimulatedFileSystem extends LogFileSystem {
     /** Refuses some deletions, as Windows does while a virus scanner has the file open. */
     @Override
     boolean tryDelete(Path file) throws IOException {
-        if (++deletionAttempts % 3 != 0) {
+        if (deletionAttempts.merge(file, 1, Integer::sum) == 1 && deletionAttempts.size() % 3 != 0) {
             return false;
         }
         deleteIfExists(file);
