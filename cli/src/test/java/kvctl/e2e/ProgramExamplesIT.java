@@ -108,9 +108,10 @@ final class ProgramExamplesIT {
     void eachDeliberateBugIsDetectedWithinOneMinute(
             String mistake, String nemesis, String expectedReason, String expectedDetail) throws Exception {
         startCluster("mistakes.py", mistake, 3);
-        KvctlRunner.CommandResult result = runLinearizabilityCheck(
-                        nemesis, "4s", mistake.equals("2") ? seedThatKillsAFollowerFirst() : 1)
-                .assertExitCode(11);
+        KvctlRunner.CommandResult result = mistake.equals("2")
+                ? runLinearizabilityCheck(nemesis, "2s", seedThatKillsAFollowerFirst())
+                : runLinearizabilityCheck(nemesis, "4s", 1);
+        result.assertExitCode(11);
         assertThat(result.out()).contains("\nviolated\t", expectedReason);
         assertThat(result.err()).contains(expectedDetail, "timeline --messages --until");
         if (mistake.equals("2")) {
