@@ -25,9 +25,10 @@ final class ReadTokenIT {
             drop n1 1%; clog n1; duplicate n1 1%; reorder n1 1%; disk n1 full; clock n1 +1s
             campaign g1 n3; heal; mend; check run --for 2s; check start; nemesis start --faults cut
             nemesis run --faults cut --for 2s
-            bench --ops 100; slow 2; demo stale; lesson commit --auto; cluster verify; backup DIR/b; restore DIR/backup --missing
+            bench --ops 100; slow 2; demo stale; cluster verify; backup DIR/b; restore DIR/backup --missing
             replica add g2 n3; replica remove g1 n3 --yes; replica move g2 n2 n3; transfer g2 n2; join g3; leave g2
             move 0 g2; migrate pause; migrate resume; migrate slow 1s; migrate throttle 1MiB/s; node remove n3 --yes
+            lesson commit --auto
             """;
 
     /** These commands act on local processes and files, need an external program, or only group other commands. */
@@ -70,6 +71,8 @@ final class ReadTokenIT {
             for (String line : REFUSED.replace("DIR", temp.toString()).strip().split("; |\n", -1)) {
                 if (line.startsWith("demo")) {
                     owner.run("heal").assertSuccess(); // Until here, heal and mend had a fault to remove.
+                } else if (line.startsWith("lesson")) {
+                    owner.run("leave", "g2", "--wait").assertSuccess(); // A lesson needs a group of three nodes.
                 }
                 tested.add(CommandTable.lookup(line.split(" ")).name());
                 KvctlRunner.CommandResult result = reader.run(("-c 127.0.0.1:" + owner.basePort() + " --token-file "

@@ -76,6 +76,7 @@ public final class DemoCommand implements Callable<Integer> {
         try (StopRequest stop = new StopRequest(shell);
                 SystemUnderTest cluster = clusterOpener.get()) {
             VerifyCommand.requireHealthyCluster(shell, "A demo");
+            cluster.requireFaultPermission();
             try (DemoReport report = new DemoReport(shell)) {
                 return run(demo, cluster, report, stop);
             }
