@@ -220,6 +220,9 @@ public final class CdsArchive {
         Files.writeString(
                 temp.resolve("topology.yaml"),
                 String.format(Locale.ROOT, TOPOLOGY_TEMPLATE, port, findFreePortExcept(port)));
+        // No cluster runs yet, so this command records the classes that print an error and its hint.
+        awaitExit(startRecording(temp, "one.list", MAIN_CLASS + " get a"));
+        mergeClassLists(dataList, temp.resolve("one.list"));
         Process repl = startRecording(temp, "session.list", TRAINING_MAIN_CLASS);
         try {
             repl.outputWriter().append(SESSION_START).flush();
