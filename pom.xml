@@ -47,7 +47,7 @@
     <!-- The JVM options of every test process. sun.nio.ch is opened as in the manifest of the shipped jar; see
          Add-Opens in cli/pom.xml. Concurrent test processes derive their ports and directories from kvctl.fork. Maven
          substitutes the fork number only in an argument line; as a separate system property it would be empty. -->
-    <test.jvm>-Xms384m -Xmx768m -XX:+UseSerialGC -Xshare:auto --add-opens=java.base/sun.nio.ch=ALL-UNNAMED -Dio.netty.leakDetection.level=paranoid -Dkvctl.fork=${surefire.forkNumber} ${test.compiler}</test.jvm>
+    <test.jvm>-Xms384m -Xmx768m -XX:+UseSerialGC -Xshare:auto --add-opens=java.base/sun.nio.ch=ALL-UNNAMED -Dio.netty.leakDetection.level=paranoid -Dlogback.statusListenerClass=ch.qos.logback.core.status.NopStatusListener -Dkvctl.fork=${surefire.forkNumber} ${test.compiler}</test.jvm>
     <!-- Use only the C1 compiler. Most tests finish too soon to benefit from C2, which would take half of their CPU
          time. -->
     <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
