@@ -55,18 +55,7 @@ final class ReadTokenIT {
         List<String> problems = new ArrayList<>();
         try {
             owner.startCluster("-f", topology.toString());
-            owner.run(
-                            "-e",
-                            "put k 1",
-                            "-e",
-                            "backup " + temp.resolve("backup"),
-                            "-e",
-                            "duplicate n1 1%",
-                            "-e",
-                            "transfer g1 n1",
-                            "-e",
-                            "transfer g2 n1")
-                    .assertSuccess();
+            prepareCluster(owner);
             KvctlRunner reader = new KvctlRunner(temp.resolve("reader"));
             for (String line : REFUSED.replace("DIR", temp.toString()).strip().split("; |\n", -1)) {
                 if (line.startsWith("demo")) {
@@ -105,5 +94,20 @@ final class ReadTokenIT {
                         .filter(row -> row.effect() != CommandTable.ClusterEffect.READS)
                         .map(CommandTable.CommandInfo::name))
                 .allMatch(name -> tested.contains(name) || name.matches(UNAFFECTED));
+    }
+
+    private void prepareCluster(KvctlRunner owner) throws Exception {
+        owner.run(
+                        "-e",
+                        "put k 1",
+                        "-e",
+                        "backup " + temp.resolve("backup"),
+                        "-e",
+                        "duplicate n1 1%",
+                        "-e",
+                        "transfer g1 n1",
+                        "-e",
+                        "transfer g2 n1")
+                .assertSuccess();
     }
 }
