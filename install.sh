@@ -19,7 +19,7 @@ usage: ./install.sh [--prefix DIR] [--library] [--test [--long]] [--help]
              (kvctl:testkit) into the local Maven repository, with sources and
              Javadoc; does not install the command.
   --test     runs the unit tests, the simulators and a few tests with real
-             processes, in about five minutes; does not install kvctl.
+             processes, in about seven minutes; does not install kvctl.
   --long     with --test: runs the static checks and all tests that CI runs, and
              first installs tmux, zsh, Chromium, Python, Redis, iproute2, Node.js
              and npm if they are missing, and Wine with a Windows JDK if it can.
