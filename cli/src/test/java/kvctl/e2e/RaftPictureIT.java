@@ -66,6 +66,8 @@ final class RaftPictureIT {
                 "true,true");
         completeStepsUpTo(5);
         awaitCount(".entry.open", "Agra", 3);
+        // At normal speed, the refusals are still in flight when the picture pauses, unless the lesson awaits them.
+        page.evaluate("document.getElementById('faster').click()");
         completeStepsUpTo(6);
         awaitCount(".entry:not(.open)", "Agra", 4);
         awaitCount(".figure", "lost the election", 1);

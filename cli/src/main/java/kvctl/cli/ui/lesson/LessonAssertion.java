@@ -47,6 +47,7 @@ final class LessonAssertion {
                     "(\\S+) refused to vote for (\\S+)",
                     (state, match) -> state.allReplicasMatch(
                             match.group(1), replica -> state.hasRefusedVote(replica, match.group(2)))),
+            Map.entry("(\\S+) lost the election", (state, match) -> state.hasLostElection(match.group(1))),
             Map.entry(
                     "(\\S+) stored (\\S+)",
                     (state, match) -> state.allReplicasMatch(
@@ -191,6 +192,16 @@ final class LessonAssertion {
                 && map.nodeName(candidate.votedFor()).equals(candidateName)
                 && replica.term() == candidate.term()
                 && replica.votedFor() == 0;
+    }
+
+    /** Returns whether the node voted for itself in its current term, and has become a follower without leading it. */
+    private boolean hasLostElection(String node) {
+        return allReplicasMatch(
+                node,
+                replica -> replica.is(Role.FOLLOWER)
+                        && replica.votedFor() != 0
+                        && map.nodeName(replica.votedFor()).equals(node)
+                        && (replica.leaderId() != 0 || replica.termAt(replica.lastIndex()) < replica.term()));
     }
 
     private boolean beganTermWithNoOp(Replica replica) {
