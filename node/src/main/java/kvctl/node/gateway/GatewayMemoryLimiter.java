@@ -4,6 +4,7 @@ import io.netty.channel.EventLoop;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.memory.MemoryBudget.Share;
 import kvctl.node.memory.MemoryReservation;
@@ -59,16 +60,21 @@ public final class GatewayMemoryLimiter {
      * @param onRejected runs instead if the memory does not become available before the request's deadline
      */
     public void reserve(long bytes, Consumer<MemoryReservation> onGranted, Runnable onRejected) {
-        reserveIn(requests, bytes, onGranted, onRejected);
+        reserveIn(requests, bytes, reservationTimeoutMs, onGranted, onRejected);
     }
 
     /**
      * Reserves memory for a list of keys, as {@link #reserve} does. Lists first wait for each other, and leave memory
      * for a large write. Otherwise lists that wait for an unavailable group would delay the writes to all groups.
+     *
+     * @param remainingMs supplies the time until the deadline of the list, which all of its waits share
      */
-    public void reserveForList(long bytes, Consumer<MemoryReservation> onGranted, Runnable onRejected) {
-        Consumer<MemoryReservation> onAdmitted = quota -> reserve(
+    public void reserveForList(
+            long bytes, LongSupplier remainingMs, Consumer<MemoryReservation> onGranted, Runnable onRejected) {
+        Consumer<MemoryReservation> onAdmitted = quota -> reserveIn(
+                requests,
                 bytes,
+                remainingMs.getAsLong(),
                 memory -> onGranted.accept(new MemoryReservation(
                         released -> {
                             memory.release();
@@ -79,15 +85,16 @@ public final class GatewayMemoryLimiter {
                     quota.release();
                     onRejected.run();
                 });
-        reserveIn(listQuota, bytes, onAdmitted, onRejected);
+        reserveIn(listQuota, bytes, remainingMs.getAsLong(), onAdmitted, onRejected);
     }
 
-    private void reserveIn(MemoryPool pool, long bytes, Consumer<MemoryReservation> onGranted, Runnable onRejected) {
+    private void reserveIn(
+            MemoryPool pool, long bytes, long timeoutMs, Consumer<MemoryReservation> onGranted, Runnable onRejected) {
         MemoryReservation reservation = pool.tryReserveFairly(bytes);
         if (reservation != null) {
             onGranted.accept(reservation);
         } else {
-            pool.enqueue(bytes, reservationTimeoutMs, eventLoop, onGranted, onRejected);
+            pool.enqueue(bytes, Math.max(1, timeoutMs), eventLoop, onGranted, onRejected);
         }
     }
 

@@ -67,11 +67,15 @@ final class KeyListing {
                 () -> respond.accept(unavailableReply("Too many lists or large requests are being processed."));
         listing.awaitShards().whenComplete((ignored, failure) -> {
             if (failure == null) {
-                gateway.memory().reserveForList(RESERVED_BYTES, onGranted, onRejected);
+                gateway.memory().reserveForList(RESERVED_BYTES, listing::remainingMs, onGranted, onRejected);
             } else {
                 respond.accept(toErrorReply(failure));
             }
         });
+    }
+
+    private long remainingMs() {
+        return gateway.clients().remainingMs(receivedAtMs);
     }
 
     /** Scans past the last possible key, so that a list waits for an unavailable group before it holds any memory. */
@@ -97,7 +101,7 @@ final class KeyListing {
         Future<?> timeout = channel.eventLoop()
                 .schedule(
                         () -> begun.completeExceptionally(new TimeoutException()),
-                        gateway.clients().remainingMs(receivedAtMs),
+                        remainingMs(),
                         TimeUnit.MILLISECONDS);
         return begun.whenComplete((ignored, failure) -> {
             timeout.cancel(false);
@@ -114,7 +118,7 @@ final class KeyListing {
             boolean isLastBatch = batch.isEmpty()
                     || rows.size() > request.limit()
                     || rowBytes >= Limits.TARGET_PAGE_BYTES
-                    || gateway.clients().remainingMs(receivedAtMs) < MonotonicClock.nowMs() - receivedAtMs;
+                    || remainingMs() < MonotonicClock.nowMs() - receivedAtMs;
             return isLastBatch ? CompletableFuture.completedFuture(!batch.isEmpty()) : collectRows(scan);
         });
     }

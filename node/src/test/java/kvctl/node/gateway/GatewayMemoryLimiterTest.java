@@ -12,6 +12,8 @@ import kvctl.node.memory.MemoryReservation;
 import kvctl.protocol.LatencyEstimate;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the request and response memory budgets on an event loop with a manual clock. */
 class GatewayMemoryLimiterTest {
@@ -55,6 +57,23 @@ class GatewayMemoryLimiterTest {
         advanceMs(1);
 
         assertThat(events).containsExactly("large rejected", "small granted");
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {-1, 0, TIMEOUT_MS / 10})
+    void listWaitsForMemoryOnlyUntilItsDeadline(long remainingMs) {
+        assertThat(limiter.tryReserve(maxReservedBytes)).isNotNull();
+        // The first list waits for memory, and the second one for the quota of lists.
+        for (int i = 0; i < 2; i++) {
+            limiter.reserveForList(
+                    maxReservedBytes / 2,
+                    () -> remainingMs,
+                    memory -> events.add("granted"),
+                    () -> events.add("rejected"));
+        }
+        advanceMs(Math.max(1, remainingMs));
+        advanceMs(Math.max(1, remainingMs));
+        assertThat(events).containsExactly("rejected", "rejected");
     }
 
     @Test
