@@ -4,6 +4,9 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
@@ -27,6 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.slf4j.LoggerFactory;
 import redis.clients.jedis.Jedis;
 
 /** Tests Redis pub/sub with publishers and subscribers on different nodes of a cluster. */
@@ -65,6 +69,23 @@ final class RedisPubSubTest {
             received.add(client.readLine());
             assertThat(received).last().as("the last of %s", received).isEqualTo(line);
         }
+    }
+
+    @Test
+    void keyspaceSubscriptionsAreAcceptedWithOneWarning() throws IOException {
+        ListAppender<ILoggingEvent> lines = new ListAppender<>();
+        Logger log = (Logger) LoggerFactory.getLogger("kvctl.node.resp.PubSub");
+        lines.start();
+        log.addAppender(lines);
+        try (RawClient client = new RawClient(cluster.node(1))) {
+            sendAndExpect(client, "subscribe __keyevent@0__:set\r\n", "*3 $9 subscribe $18 __keyevent@0__:set :1");
+            sendAndExpect(client, "psubscribe __keyspace@0__:*\r\n", "*3 $10 psubscribe $16 __keyspace@0__:* :2");
+        } finally {
+            log.detachAppender(lines);
+        }
+        assertThat(lines.list)
+                .filteredOn(line -> line.getMessage().contains("keyspace notifications"))
+                .hasSize(1);
     }
 
     @ParameterizedTest
