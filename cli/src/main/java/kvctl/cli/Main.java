@@ -26,8 +26,7 @@ public final class Main {
 
     public static void main(String[] args) {
         Locale.setDefault(Locale.ROOT); // Other programs parse the output, so it must not depend on the locale.
-        if (OperatingSystem.CURRENT == OperatingSystem.WINDOWS
-                && !System.getProperty("os.arch").contains("64")) {
+        if (OperatingSystem.IS_WINDOWS && !System.getProperty("os.arch").contains("64")) {
             System.err.println("On Windows, kvctl needs a 64-bit Java.");
             Runtime.getRuntime().halt(ExitCode.CONFIG.code());
         }

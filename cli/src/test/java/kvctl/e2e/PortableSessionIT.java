@@ -42,7 +42,6 @@ import org.junit.jupiter.api.io.TempDir;
 final class PortableSessionIT {
     private static final String JAVA =
             Path.of(System.getProperty("java.home"), "bin", "java").toString();
-    private static final boolean IS_WINDOWS = OperatingSystem.CURRENT == OperatingSystem.WINDOWS;
     private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
     private static final String SESSION = """
@@ -88,8 +87,8 @@ final class PortableSessionIT {
                 "LC_ALL",
                 "C.UTF-8",
                 "XDG_CACHE_HOME",
-                IS_WINDOWS ? "" : BuildArtifacts.cdsCacheDir().toString());
-        if (IS_WINDOWS) {
+                OperatingSystem.IS_WINDOWS ? "" : BuildArtifacts.cdsCacheDir().toString());
+        if (OperatingSystem.IS_WINDOWS) {
             run("setup");
         }
     }

@@ -69,7 +69,7 @@ final class SocketTransport implements Transport {
      * {@code /dev/urandom}, because {@code SecureRandom} is slow to initialize.
      */
     private static long generateSeed() {
-        if (OperatingSystem.CURRENT == OperatingSystem.WINDOWS) {
+        if (OperatingSystem.IS_WINDOWS) {
             return new SecureRandom().nextLong(); // Any user could create C:\dev.
         }
         try (InputStream device = new FileInputStream("/dev/urandom")) {

@@ -12,6 +12,7 @@ public enum OperatingSystem {
 
     public static final String NAME = System.getProperty("os.name", "");
     public static final OperatingSystem CURRENT = detect();
+    public static final boolean IS_WINDOWS = CURRENT == WINDOWS;
 
     private static OperatingSystem detect() {
         if (NAME.startsWith("Windows")) {

@@ -33,7 +33,7 @@ public final class PlatformFiles {
     public static final boolean IS_DSYNC_DURABLE = OperatingSystem.CURRENT == OperatingSystem.LINUX;
 
     /** True if writes may not show in a file's modification time until the writer has closed the file. */
-    public static final boolean DEFERS_MODIFICATION_TIMES = OperatingSystem.CURRENT == OperatingSystem.WINDOWS;
+    public static final boolean DEFERS_MODIFICATION_TIMES = OperatingSystem.IS_WINDOWS;
 
     private static final long MAX_RETRY_NS = 10_000_000_000L;
     private static final long RETRY_INTERVAL_NS = 5_000_000;

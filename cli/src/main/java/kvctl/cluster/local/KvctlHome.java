@@ -32,8 +32,7 @@ public final class KvctlHome {
         if (!home.isEmpty()) {
             return Path.of(home).toAbsolutePath();
         }
-        String state = env.getOrDefault(
-                OperatingSystem.CURRENT == OperatingSystem.WINDOWS ? "LOCALAPPDATA" : "XDG_STATE_HOME", "");
+        String state = env.getOrDefault(OperatingSystem.IS_WINDOWS ? "LOCALAPPDATA" : "XDG_STATE_HOME", "");
         return state.isEmpty()
                 ? userHome(env).resolve(Path.of(".local", "state", "kvctl"))
                 : Path.of(state).toAbsolutePath().resolve("kvctl");

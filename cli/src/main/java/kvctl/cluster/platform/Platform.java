@@ -14,7 +14,7 @@ import kvctl.platform.ProcFileSystem;
  * has those on files. Implementations are thread-safe.
  */
 public interface Platform {
-    Platform CURRENT = OperatingSystem.CURRENT == OperatingSystem.WINDOWS
+    Platform CURRENT = OperatingSystem.IS_WINDOWS
             ? new WindowsPlatform()
             : ProcFileSystem.IS_AVAILABLE ? new LinuxPlatform() : new PosixPlatform();
 

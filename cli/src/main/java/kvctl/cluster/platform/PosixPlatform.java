@@ -126,7 +126,7 @@ public class PosixPlatform implements Platform {
         return builder.redirectInput(new File("/dev/null"));
     }
 
-    /** Puts a shell in between that {@link #prepareExit} can kill, because a JVM with a live child takes 300 ms to exit. */
+    /** Adds an intermediate shell that {@link #prepareExit} can kill, because a JVM with a live child takes 300 ms to exit. */
     @Override
     public synchronized Child startDaemon(ProcessBuilder builder) throws IOException {
         String script = IGNORE_TERMINAL_SIGNALS + "\"$@\" >&2 & exec 2>/dev/null; echo $!; wait $!";

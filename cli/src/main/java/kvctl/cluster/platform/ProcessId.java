@@ -38,7 +38,7 @@ public record ProcessId(long pid, long startMs, String startId) {
         }
         boolean isSameProcess = startId.isEmpty() || !ProcFileSystem.IS_AVAILABLE
                 ? Math.abs(readStartTimeMs(handle.get()) - startMs)
-                        <= (OperatingSystem.CURRENT == OperatingSystem.WINDOWS ? 0 : START_TOLERANCE_MS)
+                        <= (OperatingSystem.IS_WINDOWS ? 0 : START_TOLERANCE_MS)
                 : startId.equals(Platform.CURRENT.readStartId(pid));
         return isSameProcess ? Platform.CURRENT.readState(pid) : State.GONE;
     }

@@ -39,7 +39,6 @@ import kvctl.platform.PlatformFiles;
  * because a JVM starts more slowly with a mismatched archive than with none.
  */
 public final class CdsArchive {
-    private static final boolean IS_WINDOWS = OperatingSystem.CURRENT == OperatingSystem.WINDOWS;
     private static final long POLL_INTERVAL_MS = 25;
     private static final long NODE_READY_TIMEOUT_MS = 60_000;
     private static final long CHILD_EXIT_TIMEOUT_MS = 120_000;
@@ -112,7 +111,7 @@ public final class CdsArchive {
         Path base = cache.isEmpty() || !Path.of(cache).isAbsolute()
                 ? KvctlHome.userHome(env).resolve(".cache")
                 : Path.of(cache);
-        Path root = IS_WINDOWS && env.containsKey("LOCALAPPDATA")
+        Path root = OperatingSystem.IS_WINDOWS && env.containsKey("LOCALAPPDATA")
                 ? Path.of(env.get("LOCALAPPDATA"), "kvctl", "cache")
                 : base.resolve("kvctl");
         this.dir = root.resolve(jar.getRoot().relativize(jar));
@@ -124,7 +123,7 @@ public final class CdsArchive {
 
     public Path cliArchivePath() {
         // kvctl.cmd does not know the Java version.
-        return IS_WINDOWS ? dir.resolve("command.jsa") : archivePath("command");
+        return OperatingSystem.IS_WINDOWS ? dir.resolve("command.jsa") : archivePath("command");
     }
 
     /**
@@ -235,7 +234,7 @@ public final class CdsArchive {
             }
             sendTrainingRequest(port, "GET /v1/kv/a HTTP/1.0\r\nAuthorization: Bearer TOKEN\r\n\r\n", temp);
             sendTrainingRequest(port, "auth TOKEN\r\nget a\r\nquit\r\n", temp);
-            for (String line : IS_WINDOWS ? List.of("get a") : FAST_PATH_COMMANDS) {
+            for (String line : OperatingSystem.IS_WINDOWS ? List.of("get a") : FAST_PATH_COMMANDS) {
                 awaitExit(startRecording(temp, "one.list", MAIN_CLASS + " " + line));
                 mergeClassLists(dataList, temp.resolve("one.list"));
             }

@@ -36,7 +36,6 @@ public record ExternalProgramCommand(String line, String workingDir) {
 
     private static final Pattern SHELL_TOKEN = Pattern.compile("'([^']*)'|\"([^\"]*)\"|(\\S+)");
     private static final Pattern ERROR_LINE = Pattern.compile("(?i)^(?!\\s|note:).*(error|exception|panic|fatal)");
-    private static final boolean IS_WINDOWS = OperatingSystem.CURRENT == OperatingSystem.WINDOWS;
     private static final int DEFAULT_SNAPSHOT_ENTRIES = 1_000;
     private static final int EXIT_NOT_EXECUTABLE = 126;
     private static final int EXIT_NOT_FOUND = 127;
@@ -103,7 +102,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
             char quote = findUnclosedQuote(command.substring(0, placeholder.start()));
             String around = quote == 0 ? "" : String.valueOf(quote);
             boolean isPlain = value == null
-                    || (IS_WINDOWS && quote != 0)
+                    || (OperatingSystem.IS_WINDOWS && quote != 0)
                     || shellQuote(value).equals(value);
             return Matcher.quoteReplacement(
                     value == null ? placeholder.group() : isPlain ? value : around + shellQuote(value) + around);
@@ -116,10 +115,10 @@ public record ExternalProgramCommand(String line, String workingDir) {
         boolean isEscaped = false;
         for (int i = 0; i < text.length(); i++) {
             char c = text.charAt(i);
-            if (!isEscaped && (c == open || open == 0 && ((c == '\'' && !IS_WINDOWS) || c == '"'))) {
+            if (!isEscaped && (c == open || open == 0 && ((c == '\'' && !OperatingSystem.IS_WINDOWS) || c == '"'))) {
                 open = open == 0 ? c : 0;
             }
-            isEscaped = !IS_WINDOWS && !isEscaped && c == '\\' && open != '\'';
+            isEscaped = !OperatingSystem.IS_WINDOWS && !isEscaped && c == '\\' && open != '\'';
         }
         return open;
     }
@@ -141,7 +140,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
         if (cause != null) {
             return node + " can't run: " + (cause.contains(HINT_SEPARATOR) ? cause : cause + ".");
         }
-        String outcome = code > SIGNAL_EXIT_BASE && !IS_WINDOWS
+        String outcome = code > SIGNAL_EXIT_BASE && !OperatingSystem.IS_WINDOWS
                 ? "was killed by signal " + (code - SIGNAL_EXIT_BASE)
                 : "exited with code " + code;
         List<String> lines = log.stream().filter(each -> !each.isBlank()).toList();
@@ -171,7 +170,9 @@ public record ExternalProgramCommand(String line, String workingDir) {
         try {
             for (String token : tokens.subList(0, Math.min(2, tokens.size()))) {
                 boolean isRunByShell = token.equals(tokens.get(0)) && token.contains("/") || token.endsWith(".sh");
-                if (isRunByShell && !IS_WINDOWS && readFirstLine(token).endsWith("\r")) {
+                if (isRunByShell
+                        && !OperatingSystem.IS_WINDOWS
+                        && readFirstLine(token).endsWith("\r")) {
                     return token + " has Windows line endings." + HINT_SEPARATOR + "perl -pi -e 's/\\r$//' "
                             + shellQuote(token);
                 }

@@ -29,6 +29,9 @@ public final class MemoryBudget {
     /** The size of the largest log entry, message or page of rows, with its headers. */
     public static final int MAX_MESSAGE_BYTES = Limits.MAX_VALUE_BYTES + Limits.TARGET_PAGE_BYTES + (64 << 10);
 
+    /** The part of the heap's reserve that unfinished requests use first, so that a full node still serves its clients. */
+    public static final long RESERVED_REQUEST_BYTES = 4 << 20;
+
     /** No share grows beyond this size, which keeps the addresses in a memtable within 31 bits. */
     private static final long MAX_SHARE_BYTES = 1L << 30;
 

@@ -34,9 +34,6 @@ public final class ConnectionLimiter {
     /** The heap that a parsed certificate holds, in addition to three copies of its encoding. */
     private static final int CERTIFICATE_BYTES = 3_600;
 
-    /** The part of the heap's reserve that unfinished requests use first, so that a full node still serves its clients. */
-    private static final long RESERVED_REQUEST_BYTES = 4 << 20;
-
     private final String nodeName;
     private final MemoryShare heap;
     private final MemoryShare readBuffers;
@@ -195,8 +192,8 @@ public final class ConnectionLimiter {
 
     /** Changes the heap that unfinished HTTP and RESP requests hold, or returns false if an increase does not fit. */
     boolean tryAdjustRequests(Channel channel, int deltaBytes) {
-        long excess = Math.max(requestBytes + deltaBytes, RESERVED_REQUEST_BYTES)
-                - Math.max(requestBytes, RESERVED_REQUEST_BYTES);
+        long excess = Math.max(requestBytes + deltaBytes, MemoryBudget.RESERVED_REQUEST_BYTES)
+                - Math.max(requestBytes, MemoryBudget.RESERVED_REQUEST_BYTES);
         if (excess > 0 && !fits(0, (int) excess)) {
             if (unauthenticated.evictLongRequest(channel)) {
                 return tryAdjustRequests(channel, deltaBytes);

@@ -51,7 +51,7 @@ public final class FileMetadataStore implements MetadataStore {
         // A killed process may have left unsynced data, which must be durable before the node acts on it.
         PlatformFiles.sync(file, hardStatePath);
         RandomAccessFile markFile = PlatformFiles.open(dir.resolve("mark"), "rw");
-        if (OperatingSystem.CURRENT == OperatingSystem.WINDOWS) {
+        if (OperatingSystem.IS_WINDOWS) {
             unmappedMarkFile = markFile;
             storedMark = ByteBuffer.allocate(MARK_BYTES);
             markFile.setLength(MARK_BYTES);

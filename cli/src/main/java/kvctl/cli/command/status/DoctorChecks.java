@@ -478,8 +478,8 @@ final class DoctorChecks {
         local.exposedSecrets().forEach(problem -> reportPermissionProblem(null, problem));
         if (!dataDirProblems.isEmpty()) {
             addOkResultIfNoFindings(
-                    OperatingSystem.CURRENT == OperatingSystem.WINDOWS
-                            ? "The data directories are writable. Who else can read them is not checked on Windows."
+                    OperatingSystem.IS_WINDOWS
+                            ? "The data directories are writable. Their permissions are not checked on Windows."
                             : "The data directories have the correct owner and permissions.");
         }
     }

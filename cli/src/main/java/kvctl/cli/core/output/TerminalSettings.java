@@ -21,10 +21,9 @@ import org.jspecify.annotations.Nullable;
  * except the line speed, which it leaves at 0, and ssh sessions from such a terminal to some systems exit immediately.
  */
 public final class TerminalSettings implements AutoCloseable {
-    private static final boolean IS_WINDOWS = OperatingSystem.CURRENT == OperatingSystem.WINDOWS;
     private static final Size DEFAULT_SIZE = new Size(80, 24);
 
-    private final String savedSettings = IS_WINDOWS ? "" : runStty("-g");
+    private final String savedSettings = OperatingSystem.IS_WINDOWS ? "" : runStty("-g");
 
     /**
      * Opens this process's terminal for JLine, falling back to a dumb terminal if necessary.
@@ -36,7 +35,7 @@ public final class TerminalSettings implements AutoCloseable {
                 .name("kvctl")
                 .system(true)
                 .nativeSignals(false) // Otherwise JLine resets SIGINT, which would then skip all cleanup.
-                .type(IS_WINDOWS ? null : resolveTerminalType(System.getenv("TERM")))
+                .type(OperatingSystem.IS_WINDOWS ? null : resolveTerminalType(System.getenv("TERM")))
                 .encoding(StandardCharsets.UTF_8)
                 .jni(configureNativeLibraryDir(home)) // Without JNI, JLine runs stty, which is slower.
                 .ffm(false)
@@ -56,7 +55,7 @@ public final class TerminalSettings implements AutoCloseable {
      * a thread of JLine would otherwise consume all keys.
      */
     public static void releaseInput(Terminal terminal) {
-        if (IS_WINDOWS) {
+        if (OperatingSystem.IS_WINDOWS) {
             terminal.pause();
             Attributes attributes = terminal.getAttributes();
             attributes.setLocalFlags(

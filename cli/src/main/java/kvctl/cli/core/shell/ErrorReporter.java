@@ -171,7 +171,7 @@ public final class ErrorReporter {
 
     /** Creates the error for an argument, environment variable or working directory that is not a valid file name. */
     private UserException invalidPathError(InvalidPathException error) {
-        if (OperatingSystem.CURRENT == OperatingSystem.WINDOWS
+        if (OperatingSystem.IS_WINDOWS
                 || System.getProperty("sun.jnu.encoding", "UTF-8").equalsIgnoreCase("UTF-8")) {
             return new UserException(
                     ExitCode.USAGE,

@@ -15,7 +15,7 @@ public final class ShellHints {
 
     /** Quotes the arguments of a hint's commands for the shell of this operating system. */
     public static String adapt(String hint) {
-        return OperatingSystem.CURRENT == OperatingSystem.WINDOWS ? requoteForWindows(hint) : requoteEscapes(hint);
+        return OperatingSystem.IS_WINDOWS ? requoteForWindows(hint) : requoteEscapes(hint);
     }
 
     /** Quotes arguments in the way that {@code cmd} and PowerShell share. */

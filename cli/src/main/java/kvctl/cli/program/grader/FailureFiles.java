@@ -21,8 +21,7 @@ import kvctl.text.TimeOfDay;
 
 /** Saves the evidence of a failed scenario. */
 final class FailureFiles {
-    private static final boolean IS_WINDOWS = OperatingSystem.CURRENT == OperatingSystem.WINDOWS;
-    private static final String RERUN_SCRIPT = IS_WINDOWS ? "rerun.cmd" : "rerun.sh";
+    private static final String RERUN_SCRIPT = OperatingSystem.IS_WINDOWS ? "rerun.cmd" : "rerun.sh";
 
     private FailureFiles() {}
 
@@ -55,7 +54,7 @@ final class FailureFiles {
         String workingDir = shellQuote(Path.of("").toAbsolutePath().toString());
         List<String> script = new ArrayList<>(List.of("# " + execution.failure().getMessage(), "#"));
         execution.steps().forEach(step -> script.add("# " + formatStep(step)));
-        if (IS_WINDOWS) {
+        if (OperatingSystem.IS_WINDOWS) {
             // The comments follow the exit, so that cmd never parses them.
             script.addAll(
                     0,
