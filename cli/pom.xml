@@ -116,6 +116,16 @@
   <build>
     <plugins>
       <plugin>
+        <!-- Silences the warnings about sun.misc.Signal, as in .checks.xml. -->
+        <artifactId>maven-compiler-plugin</artifactId>
+        <configuration>
+          <forceLegacyJavacApi>true</forceLegacyJavacApi>
+          <compilerArgs combine.children="append">
+            <arg>-XDignore.symbol.file</arg>
+          </compilerArgs>
+        </configuration>
+      </plugin>
+      <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <!-- With two forks, the CPUs are idle while tests wait for timeouts. -->
