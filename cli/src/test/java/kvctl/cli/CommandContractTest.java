@@ -23,6 +23,7 @@ import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.platform.RawArgumentReader;
 import kvctl.text.Bytes;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine.Model.CommandSpec;
 
@@ -468,6 +469,7 @@ final class CommandContractTest extends FakeNodeTestBase {
 
     /** A user who accepts a "Did you mean" suggestion must not lose a node or a key as a result. */
     @Test
+    @Tag("slow")
     void destructiveCommandsAreSuggestedOnlyForCloseTypos() {
         for (String name : List.of("lease", "more", "mode", "head", "step", "flushall", "shop2")) {
             assertError(2, "Unknown command '" + name + "'.", name);
@@ -551,6 +553,7 @@ final class CommandContractTest extends FakeNodeTestBase {
     }
 
     @Test
+    @Tag("slow")
     void simulateCanReplaySeedWithSubsetOfFaults() {
         assertThat(kv.run("simulate", "--seed", "3", "--only", "none", "-o", "json"))
                 .isZero();

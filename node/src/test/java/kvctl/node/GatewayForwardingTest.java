@@ -14,6 +14,7 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Request;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -36,6 +37,7 @@ class GatewayForwardingTest {
     }
 
     @Test
+    @Tag("slow")
     void A1_smallRequestOvertakesALargeOneThatWaitsForMemoryAtTheLeader(@TempDir Path directory) throws Exception {
         String settings = TestCluster.STABLE_LEADER_SETTINGS + "\nanswer_within: 60s";
         List<RawClient> stalled = new ArrayList<>();

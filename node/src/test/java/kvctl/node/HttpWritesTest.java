@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -125,6 +126,7 @@ final class HttpWritesTest {
     }
 
     @Test
+    @Tag("slow")
     void curlExitCodeMatchesWriteOutcome() throws Exception {
         assumeThat(System.getenv("PATH").split(":")).anyMatch(dir -> Files.exists(Path.of(dir, "curl")));
         String file =

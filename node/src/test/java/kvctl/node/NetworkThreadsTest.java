@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import kvctl.client.KvClient;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -13,6 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class NetworkThreadsTest {
     @Test
+    @Tag("slow")
     void A3_followersReplicateWhileTheirClientThreadsAreBusy(@TempDir Path directory) throws Exception {
         CompletableFuture<Void> released = new CompletableFuture<>();
         try (TestCluster cluster = new TestCluster(

@@ -27,6 +27,7 @@ import kvctl.protocol.Limits;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -419,6 +420,7 @@ final class RedisTest {
     }
 
     @Test
+    @Tag("slow")
     void A1_proxiedRepliesCountAgainstMemoryBudget() throws Exception {
         List<RawClient> greedy = new ArrayList<>();
         try (Jedis jedis = connectJedis(RedisProtocol.RESP2)) {

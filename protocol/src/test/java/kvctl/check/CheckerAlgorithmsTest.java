@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.check.HistoryGenerator.ResponseMetadata;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -18,6 +19,7 @@ class CheckerAlgorithmsTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("slow")
     void allAlgorithmsAgreeWithBruteForceOnSmallHistories(ResponseMetadata form) {
         int violations = 0;
         int decidedByLog = 0;

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import kvctl.check.HistoryGenerator.ResponseMetadata;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -16,6 +17,7 @@ class CounterexampleShrinkerTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("slow")
     void shrinkingNeverMakesLinearizableHistoryViolating(ResponseMetadata form) {
         SplittableRandom random = new SplittableRandom(7);
         for (int seed = 0; seed < 5_000; seed++) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -27,6 +28,7 @@ class StaleValueCheckerTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("slow")
     void detectsStoreThatLosesAllDataInCrash(Workload workload) {
         for (int seed = 0; seed < 20; seed++) {
             Verdict verdict =

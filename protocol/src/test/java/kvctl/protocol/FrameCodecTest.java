@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -135,6 +136,7 @@ class FrameCodecTest {
     }
 
     @Test
+    @Tag("slow")
     void A6_mutatedFramesAreRejectedOrStillWellFormed() {
         SplittableRandom random = new SplittableRandom(7);
         for (int round = 0; round < 3_000; round++) {

@@ -9,6 +9,7 @@ import java.util.random.RandomGenerator;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.RaftConfig;
 import kvctl.raft.RaftStatus;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -349,6 +350,7 @@ class RaftFaultsTest {
      * minute, while a client writes continuously.
      */
     @ForEachSeed
+    @Tag("slow")
     void R10_flappingLinkKeepsAtLeastHalfOfThroughput(long seed) {
         long healthy = countWritesInHalfAMinute(startFiveNodeCluster(seed), false);
         long flapping = countWritesInHalfAMinute(startFiveNodeCluster(seed), true);
@@ -518,6 +520,7 @@ class RaftFaultsTest {
      * restarts.
      */
     @Test
+    @Tag("slow")
     void A7_manyGroupsElectLeadersQuicklyAndLeadersAreSpreadAcrossNodes() {
         int groups = 200;
         SimCluster.ClusterOptions options =

@@ -10,6 +10,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.LongFunction;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -102,6 +103,7 @@ class SimulatorSeedsTest {
     }
 
     @Test
+    @Tag("slow")
     void threeAndSevenNodeGroupsSatisfyAllProperties() {
         for (long seed = 1; seed <= 15; seed++) {
             SeedResult three = SeedRun.run(seed, 3);

@@ -16,6 +16,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import kvctl.storage.common.DiskFaultHook;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -32,6 +33,7 @@ class FlushAtomicityTest extends DiskFixture {
     private static final int VALUE_BYTES = 4_000;
 
     @Test
+    @Tag("slow")
     void D21_D1_largeFlushIsAtomicAcrossCrashes() throws IOException {
         List<Path> crashes = Collections.synchronizedList(new ArrayList<>());
         AtomicBoolean recording = new AtomicBoolean();

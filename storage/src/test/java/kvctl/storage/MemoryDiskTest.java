@@ -26,6 +26,7 @@ import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageException;
 import kvctl.storage.wal.HardStateFile;
 import kvctl.storage.wal.WalSegments;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -442,6 +443,7 @@ class MemoryDiskTest {
      * must reflect a prefix of them.
      */
     @Test
+    @Tag("slow")
     void D1_D14_stateAndLogStayConsistentAfterRandomCrashes() {
         for (long seed = 1; seed <= 50; seed++) {
             SplittableRandom random = new SplittableRandom(seed);

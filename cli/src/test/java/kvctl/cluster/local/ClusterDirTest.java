@@ -24,6 +24,7 @@ import kvctl.cli.core.output.Console;
 import kvctl.node.topology.Topology;
 import kvctl.platform.ProcFileSystem;
 import kvctl.text.UserException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -98,6 +99,7 @@ class ClusterDirTest {
     }
 
     @Test
+    @Tag("slow")
     void truncationOrBitFlipAtAnyOffsetIsRepaired() throws IOException {
         ClusterDir dir = ClusterDir.of(temp, "demo");
         Endpoints endpoints = createEndpoints(1, "n1", "n2");

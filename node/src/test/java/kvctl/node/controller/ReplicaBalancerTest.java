@@ -13,6 +13,7 @@ import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.ShardMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that {@link ReplicaBalancer} spreads replicas evenly over nodes with few moves. */
@@ -112,6 +113,7 @@ class ReplicaBalancerTest {
 
     /** Compares the spread of each group with the best one that any choice of nodes has, which is found by trying all. */
     @Test
+    @Tag("slow")
     void groupsOfAnySizeAreSpreadAsWellAsUnevenZonesAllow() {
         Random random = new Random(79);
         for (int round = 0; round < 400; round++) {

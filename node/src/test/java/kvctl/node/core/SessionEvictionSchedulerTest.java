@@ -10,6 +10,7 @@ import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that the sessions of a group stay within their share of the storage. */
@@ -24,6 +25,7 @@ class SessionEvictionSchedulerTest {
     private long epochMs = 1;
 
     @Test
+    @Tag("slow")
     void E6_sessionsStayWithinTheirSpaceThroughJobsOfAllSizesAndRestarts() {
         long peakBytes = 0;
         for (int round = 0; round < 200; round++) {

@@ -10,6 +10,7 @@ import java.util.stream.IntStream;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.protocol.Request;
 import kvctl.protocol.Txn;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests puts in a shard in which some keys have a TTL, which skip reading the keys that have none. */
@@ -57,6 +58,7 @@ class ExpiringKeyFilterTest {
     }
 
     @Test
+    @Tag("slow")
     void putsDoNotReadRightAfterManyKeysGotATtl() {
         int ttlKeys = 60_000;
         overwriteAllKeys();

@@ -25,6 +25,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.raft.Entry;
 import kvctl.raft.Members;
 import kvctl.raft.Message;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests that {@link PeerCodec} round-trips every kind of message and rejects malformed input. */
@@ -172,6 +173,7 @@ class PeerCodecTest {
     }
 
     @Test
+    @Tag("slow")
     void A6_corruptFrameIsRejectedOrReencodesToTheSameBytes() {
         Random random = new Random(1);
         byte[] valid = encode(sampleRaftMessages(), sampleControlMessages());

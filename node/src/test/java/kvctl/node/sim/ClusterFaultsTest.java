@@ -20,6 +20,7 @@ import kvctl.raft.RaftStatus;
 import kvctl.sim.LinkFaults;
 import kvctl.sim.Simulation;
 import kvctl.storage.MemoryDisk;
+import org.junit.jupiter.api.Tag;
 
 /**
  * Tests fault scenarios on simulated nodes with real clients: disk corruption, wiped data, bit flips in the network,
@@ -358,6 +359,7 @@ class ClusterFaultsTest {
 
     /** Runs a workload on two groups that share a node, while the nodes are killed and restarted one at a time. */
     @ForEachClusterSeed
+    @Tag("slow")
     void rollingRestartStallsClientsForAtMostOneElection(long seed) {
         SimKvCluster cluster = startCluster(seed, 4, 5, List.of(List.of(1, 2, 3), List.of(3, 4, 5)));
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(4, 8, 2, 0.3, 0.2)).start();
@@ -376,6 +378,7 @@ class ClusterFaultsTest {
 
     /** Restarts the nodes as the CLI does: each node transfers its leaderships before it stops. */
     @ForEachClusterSeed
+    @Tag("slow")
     void rollingRestartWithLeadershipTransferKeepsWriteLatencyLow(long seed) {
         SimKvCluster cluster = startCluster(seed, 4, 3, List.of(List.of(1, 2, 3), List.of(1, 2, 3)));
         cluster.runFor(1_000);

@@ -55,6 +55,7 @@ class ClusterSeedsTest {
     }
 
     @Test
+    @Tag("slow")
     void shardsMigrateUnderFaultsOnRing() {
         ClusterSize ring = new ClusterSize(0, 0, new Placement(Placement.DEFAULT_VNODES), false);
         List<SeedResult> outcomes = LongStream.rangeClosed(1, 15)
@@ -145,6 +146,7 @@ class ClusterSeedsTest {
      * of the original run.
      */
     @Test
+    @Tag("slow")
     void replayingFullFaultScheduleReproducesRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
             ClusterSimulationRun.RunOptions options = ClusterSimulationRun.RunOptions.of(seed, ClusterSize.RANDOM);

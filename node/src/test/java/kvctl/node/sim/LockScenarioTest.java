@@ -130,6 +130,7 @@ class LockScenarioTest {
     }
 
     @Test
+    @Tag("slow")
     void holderKeepsLockWhileItsClientIsSaturated() {
         startCluster(1);
         Contender holder = acquire(3_000);

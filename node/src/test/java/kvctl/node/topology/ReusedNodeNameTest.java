@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -53,6 +54,7 @@ class ReusedNodeNameTest {
     }
 
     @Test
+    @Tag("slow")
     void M12_onlyCurrentNodesCountTowardLimit(@TempDir Path directory) throws IOException {
         Topology topology = Topology.defaults("c", Topology.MAX_NODES - 1, 2, 7101);
         for (int id = Topology.MAX_NODES; id < Topology.MAX_NODE_ID; id++) {

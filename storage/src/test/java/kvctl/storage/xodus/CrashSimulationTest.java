@@ -113,6 +113,7 @@ class CrashSimulationTest {
     }
 
     @Test
+    @Tag("slow")
     void sameSeedProducesSameTrace() {
         for (long seed = FIRST_SEED; seed < FIRST_SEED + 3; seed++) {
             assertThat(scaledSimulation.apply(seed)).isEqualTo(scaledSimulation.apply(seed));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import kvctl.cli.FakeNodeTestBase;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -65,6 +66,7 @@ final class KeyCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
+    @Tag("slow")
     void deleteByPrefixAsksForConfirmationOnTerminal() {
         for (int i = 0; i < 1200; i++) {
             kv.run("put", "user:" + i, "x");

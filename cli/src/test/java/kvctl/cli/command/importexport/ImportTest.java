@@ -57,6 +57,7 @@ final class ImportTest extends FakeNodeTestBase {
                     + "{\"key\":\"size\",\"version\":2,\"value\":\"5\\\" pipe\"}],\"more\":false}\n");
 
     @Test
+    @Tag("slow")
     void everyFormatIsImportedInEveryEncodingAndLineEnding() throws IOException {
         for (String table : EQUIVALENT_FILES) {
             for (String lines : new String[] {table, table.replace("\n", "\r\n"), table.replace("\n", "\r")}) {
@@ -512,6 +513,7 @@ final class ImportTest extends FakeNodeTestBase {
 
     /** Fuzzes the readers: any input must be either parsed or rejected with a line and column. */
     @Test
+    @Tag("slow")
     void randomInputIsParsedOrRejectedWithPosition() throws IOException {
         String[] fragments = {
             "key",

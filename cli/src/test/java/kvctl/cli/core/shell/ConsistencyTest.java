@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import kvctl.cli.FakeNodeTestBase;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -122,6 +123,7 @@ final class ConsistencyTest extends FakeNodeTestBase {
     }
 
     @Test
+    @Tag("slow")
     void benchAndCheckSupportWeakerConsistency() throws IOException {
         String[] bench = {
             "bench",

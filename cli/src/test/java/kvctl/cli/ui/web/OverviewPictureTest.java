@@ -13,10 +13,12 @@ import kvctl.e2e.BrowserPage;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how the web UI draws given frames and events, without a cluster. */
+@Tag("slow")
 final class OverviewPictureTest {
     /** Draws a1, a2 and b1 in two zones. The arguments are the condition of a1 and a2, g1's state, and the events. */
     private static final String DRAW = """

@@ -23,6 +23,7 @@ import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -206,6 +207,7 @@ class WebUiServerTest {
     }
 
     @Test
+    @Tag("slow")
     void streamsThatNobodyReadsMakeWayForNewOnes() throws IOException {
         WebUiBroadcaster broadcaster = new WebUiBroadcaster();
         // This event exceeds the socket buffers, so every stream blocks while writing it.

@@ -16,6 +16,7 @@ import kvctl.check.Operation;
 import kvctl.check.Verdict;
 import kvctl.cli.core.output.HtmlFormatter;
 import kvctl.cli.verify.workload.ClusterTimeline;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -78,6 +79,7 @@ final class ReportPageTest {
     }
 
     @Test
+    @Tag("slow")
     void staysWithinSizeLimitAndKeepsAllOperationsOfViolatedKey() throws Exception {
         SyntheticCheckRun run = SyntheticCheckRun.generate(true, 4_000, 400);
         Path file = Files.createTempFile(directory, "report", ".html");
