@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.ShardMap;
@@ -127,8 +128,14 @@ public record ShardStatusView(ClusterView cluster, Map<Integer, Map<Integer, Sha
         if (owner != null && !owner.waitsFor().isEmpty()) {
             return owner.waitsFor();
         }
-        // The shard's migration is queued, because a group receives only a few shards at a time.
-        return target == null ? "its turn" : null;
+        if (target != null) {
+            return null;
+        }
+        // A group receives only a few shards at a time. If its leader reports none, it has not learned of the move.
+        int[] targets = shardMap().movingTo();
+        boolean isQueued = IntStream.range(0, targets.length)
+                .anyMatch(other -> targets[other] == targets[shardId] && statusInTargetGroup(other) != null);
+        return isQueued ? "its turn" : "the leader of " + groupName(targets[shardId]);
     }
 
     /** Returns whether the target of a move serves the shard, although the shard map still names its source. */

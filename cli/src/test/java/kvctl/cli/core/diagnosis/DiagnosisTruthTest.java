@@ -18,7 +18,9 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import kvctl.Rounds;
+import kvctl.cli.SimulatedShell;
 import kvctl.cli.SimulatedShell.CommandResult;
 import kvctl.cluster.local.NodeRun;
 import kvctl.node.health.GroupDiagnosis;
@@ -30,6 +32,7 @@ import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -74,6 +77,29 @@ class DiagnosisTruthTest {
                     .containsAll(IntStream.rangeClosed(BrokenCluster.MIN_NODES, BrokenCluster.MAX_NODES)
                             .boxed()
                             .toList());
+        }
+    }
+
+    @Test
+    void everyFaultCanBeGenerated() {
+        assertThat(FaultCommands.KINDS)
+                .allSatisfy(kind -> assertThat(FaultCommands.of(kind)).isNotEmpty());
+    }
+
+    @Test
+    void moveToAnIsolatedLeaderIsNotReportedAsQueued() {
+        try (SimulatedShell kvctl = new SimulatedShell(1, 3, home)) {
+            // With slow clocks, n2 does not step down, and n3 votes for no successor.
+            Stream.of(
+                            "join g2 n2 n1 n3 --wait",
+                            "transfer controller n1",
+                            "transfer g1 n1",
+                            "transfer g2 n2",
+                            "clock n2,n3 rate 0.01",
+                            "isolate n2",
+                            "move 0 g2 --no-wait --yes")
+                    .forEach(command -> kvctl.run(command).assertSuccess());
+            assertThat(kvctl.run("migrations").out()).contains("the leader of g2");
         }
     }
 
