@@ -216,7 +216,11 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         }
         if (requestFrame.request() instanceof Request.OfFaults faultRequest) {
             server.faultRequestHandler()
-                    .handle(faultRequest, response -> respondFromEventLoop(requestFrame.correlationId(), response));
+                    .handle(
+                            faultRequest,
+                            response -> respondFromEventLoop(
+                                    requestFrame.correlationId(),
+                                    OlderClients.adapt(faultRequest, response, hello.maxVersion())));
             return;
         }
         if (requestFrame.request() instanceof Request.GetMemoryUsage) {
@@ -339,9 +343,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
 
     @Override
     public void respond(PendingRequest pending, Response original) {
-        Response response = hello.maxVersion() < Hello.VERSION
-                ? OlderClients.adapt(pending.request(), original, hello.maxVersion())
-                : original;
+        Response response = OlderClients.adapt(pending.request(), original, hello.maxVersion());
         inFlight.decrementAndGet();
         pending.reservation().release();
         server.metrics().recordResponse(pending.request(), response, pending.receivedNs());

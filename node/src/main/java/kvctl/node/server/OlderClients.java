@@ -1,6 +1,8 @@
 package kvctl.node.server;
 
 import java.util.List;
+import kvctl.protocol.FaultKind;
+import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Hello;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
@@ -12,12 +14,26 @@ final class OlderClients {
     private OlderClients() {}
 
     static Response adapt(Request request, Response response, int version) {
-        if (response instanceof Response.MapReply reply) {
+        if (version >= Hello.VERSION) {
+            return response;
+        } else if (response instanceof Response.MapReply reply) {
             return new Response.MapReply(ShardMapCodec.adaptToVersion(reply.map(), version));
+        } else if (response instanceof Response.FaultsReply reply) {
+            return new Response.FaultsReply(reply.faults().stream()
+                    .map(fault -> withoutNewerRules(fault, version))
+                    .filter(fault -> !fault.rules().isEmpty())
+                    .toList());
         } else if (response instanceof Response.StatusReply reply && version < Hello.PLACEMENT_DETAILS_VERSION) {
             return new Response.StatusReply(withoutTasks(reply.status(), version >= Hello.PLACEMENT_VERSION));
         }
         return version < Hello.KEEPS_TIME ? withoutTtls(request, response) : response;
+    }
+
+    private static FaultStatus withoutNewerRules(FaultStatus fault, int version) {
+        List<FaultStatus.Rule> rules = fault.rules().stream()
+                .filter(rule -> FaultKind.of(rule.fault()).leastVersion() <= version)
+                .toList();
+        return new FaultStatus(fault.id(), fault.description(), fault.seed(), fault.ageMs(), fault.leftMs(), rules);
     }
 
     private static NodeStatus withoutTasks(NodeStatus status, boolean knowsPlacement) {

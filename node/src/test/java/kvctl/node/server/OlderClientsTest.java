@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Fault;
+import kvctl.protocol.FaultKind;
+import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Hello;
@@ -46,5 +49,16 @@ class OlderClientsTest {
                 new Response.StatusReply(
                         new NodeStatus(1, "n1", 2, 3, 4, 5, 6, store, List.of(), List.of(), true, List.of(1))),
                 new Response.StatusReply(new NodeStatus(1, "n1", 2, 3, 4, 5, 6, store, List.of(), List.of())));
+    }
+
+    @Test
+    void faultsOfALaterVersionAreNotListed() {
+        FaultStatus.Rule rule = new FaultStatus.Rule(new Fault.Cut(1, 2), 3, 4);
+        Response faults = new Response.FaultsReply(List.of(new FaultStatus("f1", "cut", 5, 6, 7, List.of(rule))));
+        int version = FaultKind.CUT.leastVersion();
+        assertThat(OlderClients.adapt(new Request.ListFaults(), faults, version))
+                .isEqualTo(faults);
+        assertThat(OlderClients.adapt(new Request.ListFaults(), faults, version - 1))
+                .isEqualTo(new Response.FaultsReply(List.of()));
     }
 }
