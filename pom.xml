@@ -279,6 +279,8 @@
               <!-- String concatenation with invokedynamic costs a one-shot command a fifth of its run time, and slows
                    down node startup. -->
               <arg>-XDstringConcat=inline</arg>
+              <!-- Reports the incomplete switches of all classes in one run. -->
+              <arg>--should-stop=ifError=FLOW</arg>
             </compilerArgs>
           </configuration>
         </plugin>

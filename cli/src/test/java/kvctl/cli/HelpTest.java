@@ -28,6 +28,7 @@ final class HelpTest {
         String help = kv.out();
         assertThat(kv.err()).isEmpty();
         assertThat(help.lines())
+                .as("the overview; shorten its text, or move a command to another group of CommandTable")
                 .hasSizeLessThan(24)
                 .allSatisfy(line -> assertThat(line).hasSizeLessThanOrEqualTo(80));
         List<String> tokens = Arrays.asList(help.split("[\\s,]+"));

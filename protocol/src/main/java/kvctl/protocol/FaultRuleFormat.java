@@ -100,7 +100,8 @@ final class FaultRuleFormat {
 
     private static IllegalArgumentException invalidFaultError(String text) {
         return new IllegalArgumentException("'" + text + "' is not a valid fault. Try: cut n1>n2, delay n1>n2 80ms "
-                + "jitter 20ms, drop n1>n2 10%, duplicate n1>n2 10%, reorder n1>n2 10% 50ms, clog n1>n2, disk n2 "
+                + "jitter 20ms, drop n1>n2 10%, duplicate n1>n2 10%, reorder n1>n2 10% 50ms, clog n1>n2, "
+                + "throttle n1>n2 64KiB/s, disk n2 "
                 + "slow 50ms, disk n2 full, disk n2 error, clock n1 +5s, clock n1 rate 1.5");
     }
 

@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * An operation on keys, independent of the protocol (native, HTTP or RESP) through which it was requested. Each
  * constant defines the operation's code and fields on the wire and in the Raft log. These codes have been released, so
- * never change or reuse one.
+ * never change or reuse one. Other requests and other log commands have codes in the same ranges.
  */
 public enum Op {
     /** Reads the value and version of one key. */

@@ -67,8 +67,10 @@ class FaultRuleTest {
                 assertThat(parse(format(fault))).isEqualTo(fault);
             }
         }
-        assertThat(kinds).contains(Fault.OfLink.class.getPermittedSubclasses());
-        assertThat(kinds).contains(Fault.OfNode.class.getPermittedSubclasses());
+        assertThat(kinds)
+                .as("the rules of SampleFrames.faultRules")
+                .contains(Fault.OfLink.class.getPermittedSubclasses())
+                .contains(Fault.OfNode.class.getPermittedSubclasses());
     }
 
     @Test

@@ -2,6 +2,7 @@ package kvctl.protocol;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.lang.reflect.Field;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -24,10 +25,23 @@ final class LeastVersionTest {
                 .allMatch(op -> Op.fromWireCode(op.wireCode()) == op && (!op.writes() || Op.ofLog(op.logCode()) == op));
     }
 
+    @Test
+    void newOperationsDoNotUseTheWireCodeOfAnotherRequest() throws IllegalAccessException {
+        for (Field constant : RequestCodec.class.getDeclaredFields()) {
+            constant.setAccessible(true);
+            Op op = constant.get(null) instanceof Integer code ? Op.fromWireCode(code) : null;
+            assertThat(op == null || op.name().matches(RELEASED_NAMES))
+                    .as("%s needs another wire code than RequestCodec.%s", op, constant.getName())
+                    .isTrue();
+        }
+    }
+
     private static void check(Enum<?> constant, int version) {
         boolean isReleased = constant.name().matches(RELEASED_NAMES);
         assertThat(version)
-                .as("the protocol version that introduces %s", constant)
+                .as(
+                        "the version of %s; if it is new, give it version %d and make that Hello.VERSION",
+                        constant, RELEASED_VERSION + 1)
                 .isBetween(
                         isReleased ? Hello.OLDEST_VERSION : RELEASED_VERSION + 1,
                         isReleased ? RELEASED_VERSION : Hello.VERSION);

@@ -1,74 +1,153 @@
 package kvctl.node.fault;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import java.io.IOException;
+import java.lang.reflect.RecordComponent;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
+import kvctl.cli.SimulatedShell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.protocol.Fault;
-import org.junit.jupiter.api.Test;
+import kvctl.protocol.FaultStatus;
+import org.assertj.core.api.SoftAssertions;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Checks the steps of adding a fault that the compiler cannot. It is in this module because it needs the commands. */
 final class EveryFaultTest {
-    static Stream<Fault> faults() throws ReflectiveOperationException {
-        List<Fault> faults = new ArrayList<>();
-        for (Class<?> family : Fault.class.getPermittedSubclasses()) {
-            for (Class<?> type : family.getPermittedSubclasses()) {
-                Object[] values = Stream.of(type.getRecordComponents())
-                        .map(each -> switch (each.getName()) {
-                            case "from", "node" -> 1;
-                            case "to" -> 2;
-                            default -> 50;
-                        })
-                        .toArray();
-                faults.add((Fault) type.getConstructors()[0].newInstance(values));
-            }
+    private static final String LESSON_SOURCES = "src/main/java/kvctl/cli/ui/lesson/";
+
+    static Stream<Fault> faults() {
+        return Stream.of(Fault.class.getPermittedSubclasses())
+                .flatMap(family -> Stream.of(family.getPermittedSubclasses()))
+                .map(type -> create(type, "", 0).orElseThrow());
+    }
+
+    /** Creates a rule in which the named component has the given value, or returns empty if the constructor rejects it. */
+    private static Optional<Fault> create(Class<?> type, String component, int value) {
+        Map<String, Integer> nodeIds = Map.of("from", 1, "node", 1, "to", 2);
+        Object[] values = Stream.of(type.getRecordComponents())
+                .map(RecordComponent::getName)
+                .map(name -> name.equals(component) ? value : nodeIds.getOrDefault(name, 50))
+                .toArray();
+        try {
+            return Optional.of((Fault) type.getConstructors()[0].newInstance(values));
+        } catch (ReflectiveOperationException e) {
+            assertThat(e).hasCauseInstanceOf(IllegalArgumentException.class);
+            return Optional.empty();
         }
-        return faults.stream();
+    }
+
+    private static String commandOf(Fault fault) {
+        return fault.text(id -> "n" + id).split(" ", 2)[0];
+    }
+
+    /** Only the proxies of TCP programs throttle. */
+    private static boolean affectsMessages(Fault fault) {
+        return fault instanceof Fault.OfLink && !(fault instanceof Fault.Throttle);
     }
 
     @ParameterizedTest
     @MethodSource("faults")
     void faultHasACommandThatTheManualAndLessonsKnow(Fault fault) throws IOException {
-        String command = fault.text(id -> "n" + id).split(" ", 2)[0];
-        assertThat(CommandTable.isTopLevelCommand(command))
+        String command = commandOf(fault);
+        SoftAssertions softly = new SoftAssertions();
+        softly.assertThat(CommandTable.isTopLevelCommand(command))
                 .as("CommandTable must have %s", command)
                 .isTrue();
-        for (String file : List.of("docs/faults.md", "src/main/java/kvctl/cli/ui/lesson/ClusterCommand.java")) {
-            assertThat(Files.readString(Path.of(file)).matches("(?s).*\\b" + command + "\\b.*"))
+        for (String file : List.of(
+                "docs/faults.md", LESSON_SOURCES + "ClusterCommand.java", LESSON_SOURCES + "LessonLeader.java")) {
+            softly.assertThat(Files.readString(Path.of(file)).matches("(?s).*\\b" + command + "\\b.*"))
                     .as("%s must list %s", file, command)
                     .isTrue();
         }
+        softly.assertThat(catchThrowable(() -> Fault.parse("", name -> 1))
+                        .getMessage()
+                        .contains(command))
+                .as("FaultRuleFormat must suggest %s", command)
+                .isTrue();
+        softly.assertAll();
     }
 
-    @Test
-    void everyLinkFaultChangesWhatArrives() throws ReflectiveOperationException {
-        // Only the proxies of TCP programs throttle.
-        faults().filter(fault -> fault instanceof Fault.OfLink && !(fault instanceof Fault.Throttle))
-                .forEach(fault -> {
-                    ActiveFault rule = new ActiveFault(fault, new SplittableRandom(1));
-                    LinkFaultRules rules = new LinkFaultRules(List.of(rule), ActiveFault.TrafficType.MESSAGES);
-                    DelayedMessageQueue<Integer> queue = new DelayedMessageQueue<>(new FaultRegistry(1, 2, true));
-                    boolean isUndisturbed = true;
-                    for (int nowMs = 0; nowMs < 5_000; nowMs++) {
-                        List<Integer> arrived = new ArrayList<>();
-                        queue.enqueue(rules, nowMs, nowMs, nowMs);
-                        queue.deliverDue(rules, nowMs, arrived::add);
-                        isUndisturbed &= arrived.equals(List.of(nowMs));
-                    }
-                    assertThat(isUndisturbed)
-                            .as("LinkFaultRules and DelayedMessageQueue must enforce %s", fault)
-                            .isFalse();
-                    assertThat(rule.hitCount())
-                            .as("%s must count its hits", fault)
-                            .isPositive();
-                });
+    @ParameterizedTest
+    @MethodSource("faults")
+    void constructorRejectsValuesThatCannotBeEnforced(Fault fault) {
+        Class<?> type = fault.getClass();
+        for (RecordComponent each : type.getRecordComponents()) {
+            assertThat(create(type, each.getName(), Integer.MIN_VALUE))
+                    .as("the constructor must check the range of %s", each.getName())
+                    .isEmpty();
+            for (int value : new int[] {-1, 0, 1, Integer.MAX_VALUE}) {
+                create(type, each.getName(), value)
+                        .filter(EveryFaultTest::affectsMessages)
+                        .ifPresent(accepted -> assertThatCode(
+                                        () -> disturbsMessages(new ActiveFault(accepted, new SplittableRandom(1))))
+                                .as("the constructor must reject %s", accepted)
+                                .doesNotThrowAnyException());
+            }
+        }
+        assertThat(create(type, "to", 1).filter(Fault.OfLink.class::isInstance))
+                .as("the constructor must reject a link from a node to itself")
+                .isEmpty();
+    }
+
+    static Stream<Fault> messageFaults() {
+        return faults().filter(EveryFaultTest::affectsMessages);
+    }
+
+    @ParameterizedTest
+    @MethodSource("messageFaults")
+    void examplesInTheHelpInjectTheFault(Fault fault, @TempDir Path home) {
+        String command = commandOf(fault);
+        try (SimulatedShell kvctl = new SimulatedShell(1, 3, home)) {
+            assertThat(kvctl.run("help " + command)
+                            .out()
+                            .lines()
+                            .map(line -> line.strip().replaceFirst("^kvctl ", ""))
+                            .filter(line -> line.startsWith(command + " ")))
+                    .isNotEmpty()
+                    .allSatisfy(example -> {
+                        kvctl.run(example).assertSuccess();
+                        assertThat(kvctl.diagnose().faults())
+                                .flatMap(FaultStatus::rules)
+                                .map(FaultStatus.Rule::fault)
+                                .isNotEmpty()
+                                .hasOnlyElementsOfType(fault.getClass());
+                        kvctl.run("mend").assertSuccess();
+                    });
+        }
+    }
+
+    @ParameterizedTest
+    @MethodSource("messageFaults")
+    void linkFaultChangesWhatArrives(Fault fault) {
+        ActiveFault rule = new ActiveFault(fault, new SplittableRandom(1));
+        assertThat(disturbsMessages(rule))
+                .as("LinkFaultRules and DelayedMessageQueue must enforce %s", fault)
+                .isTrue();
+        assertThat(rule.hitCount()).as("%s must count its hits", fault).isPositive();
+    }
+
+    private static boolean disturbsMessages(ActiveFault rule) {
+        LinkFaultRules rules = new LinkFaultRules(List.of(rule), ActiveFault.TrafficType.MESSAGES);
+        DelayedMessageQueue<Integer> queue = new DelayedMessageQueue<>(new FaultRegistry(1, 2, true));
+        boolean isDisturbed = false;
+        for (int nowMs = 0; nowMs < 5_000; nowMs++) {
+            List<Integer> arrived = new ArrayList<>();
+            queue.enqueue(rules, nowMs, nowMs, nowMs);
+            queue.deliverDue(rules, nowMs, arrived::add);
+            isDisturbed |= !arrived.equals(List.of(nowMs));
+        }
+        return isDisturbed;
     }
 }

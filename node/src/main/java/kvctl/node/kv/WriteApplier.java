@@ -295,7 +295,7 @@ public final class WriteApplier {
     }
 
     private void recordDuplicate(long index, DeduplicatedCommand command) {
-        if (command instanceof WriteCommand write && write.write().op() == Op.APPEND) {
+        if (command instanceof WriteCommand write && write.write().op().extendsValue()) {
             duplicateAppendIndexes[(int) (index % duplicateAppendIndexes.length)] = index;
         }
     }

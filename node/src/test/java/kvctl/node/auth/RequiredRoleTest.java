@@ -20,6 +20,7 @@ class RequiredRoleTest {
         assertThat(Stream.of(RequestSamples.READ, RequestSamples.DATA, RequestSamples.ADMIN)
                         .flatMap(List::stream)
                         .<Class<?>>map(Request::getClass))
+                .as("the requests in RequestSamples")
                 .hasSameElementsAs(concreteTypes(Request.class).toList());
     }
 

@@ -61,7 +61,10 @@ enum LinkFaultType {
     }
 
     boolean takesProbability() {
-        return this == DROP || this == DUPLICATE;
+        return switch (this) {
+            case DROP, DUPLICATE -> true;
+            case CUT, CLOG -> false;
+        };
     }
 
     Fault createRule(int from, int to, int probability) {

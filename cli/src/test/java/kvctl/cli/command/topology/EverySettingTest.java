@@ -1,6 +1,7 @@
 package kvctl.cli.command.topology;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
 import java.io.File;
 import java.io.IOException;
@@ -15,6 +16,7 @@ import kvctl.cli.TestConsole;
 import kvctl.node.topology.ServiceBuilder;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Placement;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -33,6 +35,13 @@ final class EverySettingTest {
 
     private static final Set<String> SET_BY_EXPORTS = Set.of("tls", "tokens", "faults");
 
+    // Releases have fixed these two sets, so never add to them.
+    private static final Set<String> KEYS_WITH_WRITTEN_DEFAULTS = Set.of(
+            ("cluster shards nodes n1 host port controller groups g1 g2 node heap snapshot entries bytes heartbeat"
+                            + " election faults read ack storage redis answer_within")
+                    .split(" "));
+    private static final Set<String> RESERVED_OPTIONAL_KEYS = Set.of("placement", "vnodes", "tls", "tokens", "names");
+
     @TempDir
     Path temp;
 
@@ -49,7 +58,9 @@ final class EverySettingTest {
         Topology changed = (Topology) change(BASE, name);
         Topology.Settings own = changed.node(1).settings();
         assertThat(ServiceBuilder.edit(changed.service(), copy -> {}))
-                .as("ServiceBuilder must copy %s", name)
+                .as(
+                        "ServiceBuilder must copy %s; TopologyWriter, TopologyReader, SettingsDiff and topology.md come next",
+                        name)
                 .isEqualTo(changed.service());
         assertThat(own.withZone(own.zone())).as("withZone must copy %s", name).isEqualTo(own);
         List<String> lines = changed.toYaml()
@@ -63,8 +74,7 @@ final class EverySettingTest {
         assertThat(SettingsDiff.changedSettings(BASE, changed, "n1").isEmpty())
                 .as("SettingsDiff must compare %s", name)
                 .isEqualTo(FIXED.contains(name));
-        assertThat(Files.readString(Path.of("docs/topology.md"))
-                        .matches("(?s).*\\b" + lines.get(0).split(":", 2)[0] + "[`:].*"))
+        assertThat(Files.readString(Path.of("docs/topology.md")).matches("(?s).*\\b" + keyOf(lines.get(0)) + "[`:].*"))
                 .as("cli/docs/topology.md must describe %s", lines)
                 .isTrue();
         for (String format : SET_BY_EXPORTS.contains(name) ? List.<String>of() : List.of("systemd", "compose", "k8s")) {
@@ -73,6 +83,34 @@ final class EverySettingTest {
                     .as("the %s export must keep %s", format, lines)
                     .isEqualTo(!(name.equals("zone") && format.equals("k8s")));
         }
+    }
+
+    @Test
+    void defaultsAreWrittenOnlyForKeysThatAllReleasesAccept() {
+        assertThat(BASE.toYaml().lines().filter(line -> line.contains(":")).map(EverySettingTest::keyOf))
+                .as("TopologyWriter must omit the default of a new setting, because older releases reject its key")
+                .isSubsetOf(KEYS_WITH_WRITTEN_DEFAULTS);
+    }
+
+    @ParameterizedTest
+    @MethodSource("settings")
+    void existingFilesMayUseANewKeyToDefineAnAnchor(String name) throws ReflectiveOperationException {
+        Topology expected = Topology.parse("t", "nodes: 1\nnode: { heap: 64m }");
+        ((Topology) change(BASE, name))
+                .toYaml()
+                .lines()
+                .filter(line -> line.matches("\\w+:.*"))
+                .map(EverySettingTest::keyOf)
+                .filter(key -> !KEYS_WITH_WRITTEN_DEFAULTS.contains(key) && !RESERVED_OPTIONAL_KEYS.contains(key))
+                .forEach(key -> assertThatCode(
+                                () -> assertThat(Topology.parse("t", key + ": &a { heap: 64m }\nnodes: 1\nnode: *a"))
+                                        .isEqualTo(expected))
+                        .as("TopologyReader.resemblesLaterField must list %s", key)
+                        .doesNotThrowAnyException());
+    }
+
+    private static String keyOf(String line) {
+        return line.split(":", 2)[0].strip();
     }
 
     /** Returns a copy of a record or list in which the component with the given name has another value. */
