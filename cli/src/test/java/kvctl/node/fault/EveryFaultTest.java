@@ -13,6 +13,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SplittableRandom;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import kvctl.cli.SimulatedShell;
 import kvctl.cli.core.syntax.CommandTable;
@@ -66,7 +68,10 @@ final class EveryFaultTest {
                 .as("CommandTable must have %s", command)
                 .isTrue();
         for (String file : List.of(
-                "docs/faults.md", LESSON_SOURCES + "ClusterCommand.java", LESSON_SOURCES + "LessonLeader.java")) {
+                "docs/faults.md",
+                "../node/docs/wire-format.md",
+                LESSON_SOURCES + "ClusterCommand.java",
+                LESSON_SOURCES + "LessonLeader.java")) {
             softly.assertThat(Files.readString(Path.of(file)).matches("(?s).*\\b" + command + "\\b.*"))
                     .as("%s must list %s", file, command)
                     .isTrue();
@@ -77,6 +82,15 @@ final class EveryFaultTest {
                 .as("FaultRuleFormat must suggest %s", command)
                 .isTrue();
         softly.assertAll();
+    }
+
+    @ParameterizedTest
+    @MethodSource("faults")
+    void malformedNumberInARuleIsExplained(Fault fault) {
+        String text = fault.text(id -> "n" + id).replaceFirst(" [+\\d]\\S*|$", " x");
+        assertThat(catchThrowable(() -> Fault.parse(text, name -> name.equals("n1") ? 1 : 2)))
+                .as("FaultRuleFormat must explain what is wrong with '%s'", text)
+                .isExactlyInstanceOf(IllegalArgumentException.class);
     }
 
     @ParameterizedTest
@@ -110,21 +124,15 @@ final class EveryFaultTest {
     void examplesInTheHelpInjectTheFault(Fault fault, @TempDir Path home) {
         String command = commandOf(fault);
         try (SimulatedShell kvctl = new SimulatedShell(1, 3, home)) {
-            assertThat(kvctl.run("help " + command)
-                            .out()
-                            .lines()
-                            .map(line -> line.strip().replaceFirst("^kvctl ", ""))
-                            .filter(line -> line.startsWith(command + " ")))
-                    .isNotEmpty()
-                    .allSatisfy(example -> {
-                        kvctl.run(example).assertSuccess();
-                        assertThat(kvctl.diagnose().faults())
-                                .flatMap(FaultStatus::rules)
-                                .map(FaultStatus.Rule::fault)
-                                .isNotEmpty()
-                                .hasOnlyElementsOfType(fault.getClass());
-                        kvctl.run("mend").assertSuccess();
-                    });
+            assertThat(helpExamples(kvctl, command)).isNotEmpty().allSatisfy(example -> {
+                kvctl.run(example).assertSuccess();
+                assertThat(kvctl.diagnose().faults())
+                        .flatMap(FaultStatus::rules)
+                        .map(FaultStatus.Rule::fault)
+                        .isNotEmpty()
+                        .hasOnlyElementsOfType(fault.getClass());
+                kvctl.run("mend").assertSuccess();
+            });
         }
     }
 
@@ -133,16 +141,51 @@ final class EveryFaultTest {
     void linkFaultChangesWhatArrives(Fault fault) {
         ActiveFault rule = new ActiveFault(fault, new SplittableRandom(1));
         assertThat(disturbsMessages(rule))
-                .as("LinkFaultRules and DelayedMessageQueue must enforce %s", fault)
+                .as("LinkFaultRules and DelayedMessageQueue must enforce %s, with any state in ActiveFault", fault)
                 .isTrue();
         assertThat(rule.hitCount()).as("%s must count its hits", fault).isPositive();
     }
 
+    static Stream<String> commands() {
+        return faults().map(EveryFaultTest::commandOf).distinct();
+    }
+
+    @ParameterizedTest
+    @MethodSource("commands")
+    void badNumberInACommandIsAUsageError(String command, @TempDir Path home) {
+        try (SimulatedShell kvctl = new SimulatedShell(1, 3, home)) {
+            for (String example : helpExamples(kvctl, command)) {
+                for (MatchResult number : Pattern.compile("(?<=[ +])\\d\\S*")
+                        .matcher(example)
+                        .results()
+                        .toList()) {
+                    for (String bad : List.of("0", "0%", "0s", "1x", "99999999999999999999")) {
+                        String line = example.substring(0, number.start()) + bad + example.substring(number.end());
+                        assertThat(kvctl.run(line).code())
+                                .as("'%s' must work or be a usage error", line)
+                                .isIn(0, 2);
+                    }
+                }
+            }
+        }
+    }
+
+    private static List<String> helpExamples(SimulatedShell kvctl, String command) {
+        return kvctl.run("help " + command)
+                .out()
+                .lines()
+                .map(line -> line.strip().replaceFirst("^kvctl ", ""))
+                .filter(line -> line.startsWith(command + " "))
+                .toList();
+    }
+
     private static boolean disturbsMessages(ActiveFault rule) {
-        LinkFaultRules rules = new LinkFaultRules(List.of(rule), ActiveFault.TrafficType.MESSAGES);
+
         DelayedMessageQueue<Integer> queue = new DelayedMessageQueue<>(new FaultRegistry(1, 2, true));
         boolean isDisturbed = false;
         for (int nowMs = 0; nowMs < 5_000; nowMs++) {
+            // A node rebuilds the rules whenever a fault changes, so any state belongs in the ActiveFault.
+            LinkFaultRules rules = new LinkFaultRules(List.of(rule), ActiveFault.TrafficType.MESSAGES);
             List<Integer> arrived = new ArrayList<>();
             queue.enqueue(rules, nowMs, nowMs, nowMs);
             queue.deliverDue(rules, nowMs, arrived::add);

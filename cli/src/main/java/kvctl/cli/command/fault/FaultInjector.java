@@ -119,7 +119,13 @@ final class FaultInjector {
     private FaultSpec createFaultWithResolvedNodes(Function<LinkSelector, FaultSpec> faultFactory) {
         RandomGenerator random = new SplittableRandom(options.seed());
         LinkSelector selector = new LinkSelector(resolver.nodeNames(), new NodeSelector(resolver, random));
-        FaultSpec spec = faultFactory.apply(selector);
+        FaultSpec spec;
+        try {
+            spec = faultFactory.apply(selector);
+        } catch (IllegalArgumentException e) {
+            // The constructors of the rules check their ranges, and word the message for users.
+            throw UserException.usage(e.getMessage(), "use a value in that range; 'kvctl heal' removes a fault");
+        }
         // A generator that has been used no longer returns its first number.
         hasRandomNodes =
                 selector.hasShuffledNodes() || random.nextLong() != new SplittableRandom(options.seed()).nextLong();

@@ -73,7 +73,12 @@ final class LinkFaultCommand implements Callable<Integer> {
                 return args.remove(at);
             }
         }
-        String expected = example.endsWith("%") ? "a percentage." : example.endsWith("/s") ? "a rate." : "a time.";
+        String expected = switch (example.replaceFirst("^[0-9]+", "")) {
+            case "%" -> "a percentage.";
+            case "KiB/s" -> "a rate.";
+            case "ms" -> "a time.";
+            default -> "a value such as " + example + ".";
+        };
         throw UserException.usage(
                 "'" + commandName + "' needs nodes or links, followed by " + expected,
                 "kvctl " + commandName + " n1 " + example);
