@@ -379,6 +379,11 @@ public sealed interface Request {
      */
     record Explain(long wayId, Request request) implements Request {
         @Override
+        public int leastVersion() {
+            return request.leastVersion();
+        }
+
+        @Override
         public int payloadBytes() {
             return request.payloadBytes();
         }

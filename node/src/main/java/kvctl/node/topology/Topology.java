@@ -274,17 +274,21 @@ public record Topology(
 
         /** Returns a copy with fault injection enabled. */
         Settings withFaultInjection() {
-            return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, true, zone);
+            return copyWith(true, zone);
         }
 
         /** Returns a copy with another zone, or with none if it is empty. */
         public Settings withZone(String newZone) {
-            return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, faults, newZone);
+            return copyWith(faults, newZone);
         }
 
         /** Returns a copy with fault injection disabled. */
         public Settings withoutFaults() {
-            return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, false, zone);
+            return copyWith(false, zone);
+        }
+
+        private Settings copyWith(boolean newFaults, String newZone) {
+            return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, newFaults, newZone);
         }
 
         /**

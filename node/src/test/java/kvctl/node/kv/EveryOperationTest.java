@@ -3,18 +3,32 @@ package kvctl.node.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.stream.Stream;
 import kvctl.node.kv.command.LogCommandFormatter;
+import kvctl.protocol.Ack;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Sends every kind of write through the log and the state machine. */
 final class EveryOperationTest {
     static Stream<Op> writes() {
         return Stream.of(Op.values()).filter(Op::writes);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void operationIsInTheWireFormat(Op op) throws IOException {
+        assertThat(Files.readString(Path.of("docs/wire-format.md")).matches("(?is).*\\b" + op.word() + "\\b.*"))
+                .as("node/docs/wire-format.md must list %s", op)
+                .isTrue();
     }
 
     @ParameterizedTest
@@ -28,6 +42,8 @@ final class EveryOperationTest {
         assertThat(write.op())
                 .as("the operation of the request that Request.Write.of creates")
                 .isEqualTo(op);
+        assertThat(List.of(new Request.Explain(1, write), new Request.AckBy(write, Ack.LEADER)))
+                .allMatch(wrapper -> wrapper.leastVersion() >= op.leastVersion());
         assertThatCode(() -> assertThat(LogCommandFormatter.summarize(KvFixture.encodeWrite(write)))
                         .isEqualTo(LogCommandFormatter.summarize(write)))
                 .as("%s needs a log code that no class in kvctl.node.kv.command uses", op)

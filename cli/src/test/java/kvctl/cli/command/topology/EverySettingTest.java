@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import kvctl.cli.TestConsole;
 import kvctl.node.topology.ServiceBuilder;
@@ -62,7 +63,9 @@ final class EverySettingTest {
                         "ServiceBuilder must copy %s; TopologyWriter, TopologyReader, SettingsDiff and topology.md come next",
                         name)
                 .isEqualTo(changed.service());
-        assertThat(own.withZone(own.zone())).as("withZone must copy %s", name).isEqualTo(own);
+        assertThat(own.withZone(own.zone()))
+                .as("Settings.copyWith must copy %s", name)
+                .isEqualTo(own);
         List<String> lines = changed.toYaml()
                 .lines()
                 .filter(line -> BASE.toYaml().lines().noneMatch(line::equals))
@@ -82,6 +85,27 @@ final class EverySettingTest {
             assertThat(export(file, format).containsAll(lines))
                     .as("the %s export must keep %s", format, lines)
                     .isEqualTo(!(name.equals("zone") && format.equals("k8s")));
+        }
+    }
+
+    static Stream<String> nodeSettings() {
+        return Stream.of(Topology.Settings.class.getRecordComponents()).map(RecordComponent::getName);
+    }
+
+    @ParameterizedTest
+    @MethodSource("nodeSettings")
+    void nodesOfALocalClusterMayDiffer(String name) throws ReflectiveOperationException {
+        Topology base = Topology.parse("t", "nodes: 2");
+        for (int i = 0; i < 2; i++) {
+            List<Topology.Node> nodes = new ArrayList<>(base.nodes());
+            nodes.set(i, (Topology.Node) change(nodes.get(i), name));
+            Topology changed = (Topology) replace(base, "nodes", old -> nodes);
+            assertThatCode(() ->
+                            assertThat(Topology.parse("t", changed.toYaml())).isEqualTo(changed))
+                    .as(
+                            "TopologyReader.NODE_FIELDS must list %s, and TopologyWriter may omit only an inherited value",
+                            name)
+                    .doesNotThrowAnyException();
         }
     }
 
@@ -115,8 +139,13 @@ final class EverySettingTest {
 
     /** Returns a copy of a record or list in which the component with the given name has another value. */
     private Object change(Object value, String name) throws ReflectiveOperationException {
+        return replace(value, name, old -> otherValue(name, old));
+    }
+
+    private static Object replace(Object value, String name, UnaryOperator<Object> replacement)
+            throws ReflectiveOperationException {
         if (value instanceof List<?> list && list.size() == 1) {
-            return List.of(change(list.get(0), name));
+            return List.of(replace(list.get(0), name, replacement));
         } else if (!(value instanceof Record)) {
             return value;
         }
@@ -124,7 +153,7 @@ final class EverySettingTest {
         List<Object> values = new ArrayList<>();
         for (RecordComponent each : components) {
             Object old = each.getAccessor().invoke(value);
-            values.add(each.getName().equals(name) ? otherValue(name, old) : change(old, name));
+            values.add(each.getName().equals(name) ? replacement.apply(old) : replace(old, name, replacement));
         }
         return value.getClass()
                 .getConstructor(
