@@ -177,11 +177,7 @@ final class OldReleaseDataIT {
     @Test
     void clusterWithZonesKeepsMovedReplicaAndAdmitsReplacedNodes() throws Exception {
         Path home = unzipHome("/release-5ef4c032/home.zip");
-        String topology = Pattern.compile("port: 4100(\\d)")
-                .matcher(Files.readString(home.resolve("clusters/demo/topology.yaml")))
-                .replaceAll(port -> "port: " + (kvctl.basePort() + Integer.parseInt(port.group(1)) - 1));
-        startCluster(
-                "-f", Files.writeString(temp.resolve("topology.yaml"), topology).toString());
+        startClusterOnFreePorts(home);
         Path listing = home.resolve("keys.ndjson");
         assertKeysMatchListing(listing);
         assertConfigurationMatches(home.resolve("configuration.json"));
@@ -196,6 +192,37 @@ final class OldReleaseDataIT {
         }
         kvctl.run("restore", home.resolve("keys.backup").toString()).assertSuccess();
         assertKeysMatchListing(listing, "version");
+    }
+
+    @Test
+    void clusterWithDeletedReplicaKeepsItsKeysAndLifetimeId() throws Exception {
+        Path home = unzipHome("/release-e324afd5/home.zip");
+        startClusterOnFreePorts(home);
+        Path listing = home.resolve("keys.ndjson");
+        assertKeysMatchListing(listing);
+        assertConfigurationMatches(home.resolve("configuration.json"));
+
+        String hint = Files.readString(home.resolve("watch.txt"));
+        assertThat(kvctl.run("watch", "--prefix", "after", "--for", "2s")
+                        .assertSuccess()
+                        .err())
+                .as("the lifetime id at the end of the position")
+                .contains(hint.substring(hint.lastIndexOf('.')).strip());
+
+        for (String prefix : List.of("before", "after")) {
+            kvctl.run("delete", "--prefix", prefix, "--yes").assertSuccess();
+        }
+        kvctl.run("restore", home.resolve("keys.backup").toString()).assertSuccess();
+        assertKeysMatchListing(listing, "version");
+    }
+
+    /** Starts a cluster that was created with the base port 41001, and changes only its ports. */
+    private void startClusterOnFreePorts(Path home) throws Exception {
+        String topology = Pattern.compile("port: 4100(\\d)")
+                .matcher(Files.readString(home.resolve("clusters/demo/topology.yaml")))
+                .replaceAll(port -> "port: " + (kvctl.basePort() + Integer.parseInt(port.group(1)) - 1));
+        startCluster(
+                "-f", Files.writeString(temp.resolve("topology.yaml"), topology).toString());
     }
 
     /** Repeats every write of release 059082ca that has a request id or an idempotency key. */
