@@ -132,7 +132,6 @@
                   <includes>
                     <include>kvctl/node/topology/**</include>
                     <include>kvctl/node/memory/**</include>
-                    <include>kvctl/node/health/FaultEffect*</include>
                     <include>kvctl/node/BootstrapRecord*</include>
                     <include>kvctl/node/NodeException*</include>
                   </includes>
@@ -144,7 +143,6 @@
                   <artifact>kvctl:storage</artifact>
                   <includes>
                     <include>kvctl/storage/common/StorageConfig*</include>
-                    <include>kvctl/storage/wal/HardStateSlots*</include>
                   </includes>
                 </filter>
                 <filter>

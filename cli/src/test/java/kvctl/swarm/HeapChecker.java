@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import kvctl.node.memory.MemoryBudget;
+import kvctl.node.topology.JvmMemory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,7 +55,7 @@ final class HeapChecker {
      * what they leave of the heap and the direct memory would hide a leak until the node is about to fail.
      */
     private static long reserveBytes(Scenario.Layout layout) {
-        return FIXED_RESERVE_BYTES + MemoryBudget.maxHeapBytes((long) layout.heapMib() << 20) / 16;
+        return FIXED_RESERVE_BYTES + JvmMemory.maxHeapBytes((long) layout.heapMib() << 20) / 16;
     }
 
     /** Checks all nodes, and returns a summary. */

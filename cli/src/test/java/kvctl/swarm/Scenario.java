@@ -1,7 +1,7 @@
 package kvctl.swarm;
 
 import java.util.List;
-import kvctl.node.memory.MemoryBudget;
+import kvctl.node.topology.JvmMemory;
 
 /**
  * All parameters that a seed determines. The timing of requests is not deterministic.
@@ -25,7 +25,7 @@ record Scenario(
         IdempotentWrites idempotentWrites) {
     /** The size and settings of the cluster. Every node has a replica of every group. */
     record Layout(int nodes, int groups, int shards, int heapMib, boolean isInMemory, boolean usesTls) {
-        static final int DEFAULT_HEAP_MIB = (int) (MemoryBudget.DEFAULT_HEAP_BYTES >> 20);
+        static final int DEFAULT_HEAP_MIB = (int) (JvmMemory.DEFAULT_HEAP_BYTES >> 20);
 
         /** Returns whether the manual's numbers of connections and watches apply. Otherwise the node derives lower limits. */
         boolean hasDefaultCapacity() {

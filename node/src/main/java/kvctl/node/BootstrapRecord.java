@@ -5,20 +5,21 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import kvctl.node.topology.InitialLayout;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
+import kvctl.platform.HardStateSlots;
 import kvctl.platform.PlatformFiles;
 import kvctl.text.AtomicFile;
 
 /**
  * A small file that records the cluster layout that a node's data was created for: the shard count and placement, the
- * members of every group, and the storage mode. {@link #resolveMetadataFile} determines its location.
+ * members of every group, and the storage mode. {@link NodeFiles#resolveMetadataFile} determines its location.
  *
  * <p>The record is checked at startup. Without that check, editing the topology's groups or shards could cause split
  * brain or make keys unreachable (HAZARDS M11), and a node with an emptied data directory would rejoin without its
  * votes (D11). A second copy is stored so that a corrupt record is not mistaken for the record of another cluster.
  */
 public final class BootstrapRecord {
-    private static final String HARD_STATE_FILE = "promises";
 
     private final Path dataDirectory;
     private final Path file;
@@ -29,22 +30,11 @@ public final class BootstrapRecord {
 
     BootstrapRecord(Path dataDirectory, Topology topology) {
         this.dataDirectory = dataDirectory.toAbsolutePath();
-        this.file = resolveMetadataFile(dataDirectory, "origin");
-        this.copyFile = resolveMetadataFile(dataDirectory, "origin.copy");
+        this.file = NodeFiles.resolveMetadataFile(dataDirectory, "origin");
+        this.copyFile = NodeFiles.resolveMetadataFile(dataDirectory, "origin.copy");
         this.isInMemory = topology.isInMemory();
         this.membershipText = InitialLayout.formatWithoutController(topology);
         this.expectedText = InitialLayout.format(topology) + "storage " + (isInMemory ? "memory" : "disk") + "\n";
-    }
-
-    /**
-     * Returns the path of one of a node's metadata files: next to the data directory if that directory is named
-     * {@code data}, and otherwise inside it. For {@code /data} the file also goes inside, because that is usually a
-     * container volume whose parent is read-only or is discarded with the container.
-     */
-    static Path resolveMetadataFile(Path dataDirectory, String name) {
-        Path absolute = dataDirectory.toAbsolutePath();
-        boolean isInRoot = absolute.normalize().getNameCount() == 1;
-        return absolute.endsWith("data") && !isInRoot ? absolute.resolveSibling(name) : absolute.resolve(name);
     }
 
     /**
@@ -68,13 +58,13 @@ public final class BootstrapRecord {
                     + (wouldDiscardDiskData ? "storage memory" : findFirstDifference(storedText))
                     + "); these can't change after a cluster is created");
         }
-        if (isDataMissing(dataDirectory)) {
-            throw new NodeException(
-                    "the record of the votes of " + node + " is missing: " + dataDirectory.resolve(HARD_STATE_FILE)
-                            + ". If the directory was moved, move it back; if it is lost, 'kvctl node replace " + node
-                            + "' makes the node copy all data from the other nodes. For a node that kvctl"
-                            + " did not start: delete "
-                            + dataDirectory + " and " + file + ", and start it again");
+        if (NodeFiles.isDataMissing(dataDirectory)) {
+            throw new NodeException("the record of the votes of " + node + " is missing: "
+                    + dataDirectory.resolve(HardStateSlots.FILE_NAME)
+                    + ". If the directory was moved, move it back; if it is lost, 'kvctl node replace " + node
+                    + "' makes the node copy all data from the other nodes. For a node that kvctl"
+                    + " did not start: delete "
+                    + dataDirectory + " and " + file + ", and start it again");
         }
     }
 
@@ -85,19 +75,6 @@ public final class BootstrapRecord {
     /** Reads a file as UTF-8, tolerating malformed bytes. Returns an empty string if the file does not exist. */
     private static String readOrEmpty(Path path) throws IOException {
         return Files.exists(path) ? new String(Files.readAllBytes(path), StandardCharsets.UTF_8) : "";
-    }
-
-    /**
-     * Returns true if the data directory has no hard state file, which means that the node's data and votes are
-     * missing.
-     */
-    static boolean isDataMissing(Path dataDirectory) {
-        return Files.notExists(dataDirectory.resolve(HARD_STATE_FILE));
-    }
-
-    /** Returns true if a node has run with this data directory before, but its data is now missing. */
-    public static boolean hasLostData(Path dataDirectory) {
-        return Files.exists(resolveMetadataFile(dataDirectory, "origin")) && isDataMissing(dataDirectory);
     }
 
     private String findFirstDifference(String storedText) {

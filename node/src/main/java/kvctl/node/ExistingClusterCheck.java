@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import kvctl.node.loop.MonotonicClock;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 
 /**
@@ -33,9 +34,7 @@ final class ExistingClusterCheck {
                 .filter(node -> node.removed() && !node.added())
                 .findFirst()
                 .orElse(null);
-        if (removed == null
-                || !BootstrapRecord.isDataMissing(dataDirectory)
-                || BootstrapRecord.hasLostData(dataDirectory)) {
+        if (removed == null || !NodeFiles.isDataMissing(dataDirectory) || NodeFiles.hasLostData(dataDirectory)) {
             return;
         }
         long deadlineMs = MonotonicClock.nowMs() + TIMEOUT_MS;

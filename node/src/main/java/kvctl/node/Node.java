@@ -29,6 +29,8 @@ import kvctl.node.peer.PeerConnections;
 import kvctl.node.resp.RespDispatcher;
 import kvctl.node.server.HostMonitor;
 import kvctl.node.server.Server;
+import kvctl.node.topology.KeyVersionFloor;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.CertificateChains;
 import kvctl.protocol.FileFlaw;
@@ -318,9 +320,9 @@ public final class Node {
         try {
             return directory.isEmpty() ? AccessPolicy.OPEN : AccessPolicy.readTokenFiles(Path.of(directory));
         } catch (NoSuchFileException e) {
-            String role = e.getFile().endsWith(AccessPolicy.DATA_TOKEN_FILE)
+            String role = e.getFile().endsWith(NodeFiles.DATA_TOKEN_FILE)
                     ? "data"
-                    : e.getFile().endsWith(AccessPolicy.READ_TOKEN_FILE) ? "read" : "admin";
+                    : e.getFile().endsWith(NodeFiles.READ_TOKEN_FILE) ? "read" : "admin";
             throw new NodeException(node.name() + " has no " + role + " token: " + e.getFile() + " is missing.");
         } catch (IOException e) {
             throw new NodeException(node.name() + " can't read its tokens: " + e.getMessage() + ".");

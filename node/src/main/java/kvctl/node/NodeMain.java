@@ -7,6 +7,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import kvctl.net.JvmDnsCache;
 import kvctl.node.auth.BindSafetyCheck;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.storage.Storage;
@@ -143,7 +144,7 @@ public final class NodeMain {
                 if (logDirectory != null) {
                     NodeLogging.rotateJvmOutput(logDirectory);
                 }
-                if (BootstrapRecord.isDataMissing(dataDirectory)) {
+                if (NodeFiles.isDataMissing(dataDirectory)) {
                     haltOnFatalError(new NodeException(
                             "the files in " + dataDirectory + " were deleted or moved while the node was running"));
                 }

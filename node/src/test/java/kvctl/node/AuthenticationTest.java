@@ -40,9 +40,9 @@ import javax.net.ssl.X509ExtendedTrustManager;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
-import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.certs.CertificateGenerator;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
@@ -83,8 +83,8 @@ class AuthenticationTest {
         assertThat(new CertificateGenerator(certs, now, 5).createMissingCertificates(all))
                 .as("new certificates reuse the existing CA")
                 .containsExactly("client", "n2");
-        Files.writeString(certs.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "for administrators\n");
-        Files.writeString(certs.resolve(AccessPolicy.DATA_TOKEN_FILE), "for data\n");
+        Files.writeString(certs.resolve(NodeFiles.ADMIN_TOKEN_FILE), "for administrators\n");
+        Files.writeString(certs.resolve(NodeFiles.DATA_TOKEN_FILE), "for data\n");
         cluster = new TestCluster(
                         directory,
                         2,

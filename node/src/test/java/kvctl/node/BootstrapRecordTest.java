@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Placement;
 import org.junit.jupiter.api.BeforeEach;
@@ -50,13 +51,10 @@ final class BootstrapRecordTest {
     /** In a container, /data is a volume, so a file next to it would be lost or could not be written. */
     @Test
     void nothingIsWrittenToFileSystemRoot() {
-        assertThat(BootstrapRecord.resolveMetadataFile(Path.of("/data"), "log")).isEqualTo(Path.of("/data/log"));
-        assertThat(BootstrapRecord.resolveMetadataFile(Path.of("/./data"), "log"))
-                .isEqualTo(Path.of("/./data/log"));
-        assertThat(BootstrapRecord.resolveMetadataFile(Path.of("/kvctl/data"), "log"))
-                .isEqualTo(Path.of("/kvctl/log"));
-        assertThat(BootstrapRecord.resolveMetadataFile(Path.of("/kvctl"), "log"))
-                .isEqualTo(Path.of("/kvctl/log"));
+        assertThat(NodeFiles.resolveMetadataFile(Path.of("/data"), "log")).isEqualTo(Path.of("/data/log"));
+        assertThat(NodeFiles.resolveMetadataFile(Path.of("/./data"), "log")).isEqualTo(Path.of("/./data/log"));
+        assertThat(NodeFiles.resolveMetadataFile(Path.of("/kvctl/data"), "log")).isEqualTo(Path.of("/kvctl/log"));
+        assertThat(NodeFiles.resolveMetadataFile(Path.of("/kvctl"), "log")).isEqualTo(Path.of("/kvctl/log"));
     }
 
     @Test

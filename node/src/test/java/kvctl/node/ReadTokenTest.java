@@ -13,10 +13,10 @@ import java.util.stream.Stream;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
-import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.RequestSamples;
 import kvctl.node.http.RouteSamples;
 import kvctl.node.resp.command.RedisCommand;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -62,9 +62,9 @@ class ReadTokenTest {
 
     @BeforeAll
     static void startCluster(@TempDir Path directory) throws IOException {
-        Files.writeString(directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "admin\n");
-        Files.writeString(directory.resolve(AccessPolicy.DATA_TOKEN_FILE), "writer\n");
-        Files.writeString(directory.resolve(AccessPolicy.READ_TOKEN_FILE), "reader\n");
+        Files.writeString(directory.resolve(NodeFiles.ADMIN_TOKEN_FILE), "admin\n");
+        Files.writeString(directory.resolve(NodeFiles.DATA_TOKEN_FILE), "writer\n");
+        Files.writeString(directory.resolve(NodeFiles.READ_TOKEN_FILE), "reader\n");
         String settings = "{ faults: true }\ncontroller: [n1]\nredis: moved\ntokens: " + directory;
         cluster = new TestCluster(directory, 2, "{ g1: [n1] }", settings)
                 .withClientCredentials(READER)

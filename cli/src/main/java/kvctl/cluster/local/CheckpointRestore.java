@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Optional;
-import kvctl.node.KeyVersionFloor;
+import kvctl.node.topology.KeyVersionFloor;
 import kvctl.node.topology.Topology;
 import kvctl.platform.PlatformFiles;
 

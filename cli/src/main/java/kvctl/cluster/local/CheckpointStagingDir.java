@@ -16,7 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import kvctl.node.control.DiskSpaceTracker;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.platform.PlatformFiles;
 import kvctl.protocol.ByteSizeFormat;
@@ -197,12 +197,12 @@ public final class CheckpointStagingDir implements AutoCloseable {
     /** Throws if copying the given number of bytes would leave less free disk space than running nodes need. */
     private void checkFreeSpace(long bytes) throws IOException {
         long freeBytes = Files.getFileStore(staging.root()).getUsableSpace();
-        if (freeBytes - bytes < DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES) {
+        if (freeBytes - bytes < NodeFiles.DISK_LOW_WATERMARK_BYTES) {
             throw new UserException(
                     ExitCode.CONFIG,
                     "There is not enough space on the disk: " + ByteSizeFormat.format(freeBytes) + " are free at "
                             + cluster.root() + ", and running nodes need "
-                            + ByteSizeFormat.format(DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES) + " of that.",
+                            + ByteSizeFormat.format(NodeFiles.DISK_LOW_WATERMARK_BYTES) + " of that.",
                     "kvctl checkpoint list shows the size of each checkpoint");
         }
     }

@@ -18,7 +18,7 @@ import java.util.Optional;
 import java.util.Properties;
 import java.util.stream.Stream;
 import kvctl.client.Credentials;
-import kvctl.node.auth.AccessPolicy;
+import kvctl.node.topology.NodeFiles;
 import kvctl.platform.PlatformFiles;
 import kvctl.text.AccessTokenParser;
 import kvctl.text.AtomicFile;
@@ -434,11 +434,11 @@ public record ClusterDir(Path root) {
 
     public boolean hasToken() {
         repairAdminTokenFile();
-        return Files.exists(tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE));
+        return Files.exists(tokensDir().resolve(NodeFiles.ADMIN_TOKEN_FILE));
     }
 
     private void repairAdminTokenFile() {
-        Path file = tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE);
+        Path file = tokensDir().resolve(NodeFiles.ADMIN_TOKEN_FILE);
         try {
             if (!Files.exists(file)
                     && !(exists() && running())
@@ -456,7 +456,7 @@ public record ClusterDir(Path root) {
     /** Generates the admin token unless one exists. Nodes that are already running do not accept the new token. */
     public void makeToken() throws IOException {
         if (!hasToken()) {
-            makeToken(tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE));
+            makeToken(tokensDir().resolve(NodeFiles.ADMIN_TOKEN_FILE));
             repairAdminTokenFile();
         }
     }
@@ -508,9 +508,9 @@ public record ClusterDir(Path root) {
      * otherwise the data token, and otherwise the read token. Returns an empty string if the user can read none of them.
      */
     public static String token(Path directory, boolean admin) {
-        File adminFile = directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE).toFile();
-        File dataFile = directory.resolve(AccessPolicy.DATA_TOKEN_FILE).toFile();
-        File readFile = directory.resolve(AccessPolicy.READ_TOKEN_FILE).toFile();
+        File adminFile = directory.resolve(NodeFiles.ADMIN_TOKEN_FILE).toFile();
+        File dataFile = directory.resolve(NodeFiles.DATA_TOKEN_FILE).toFile();
+        File readFile = directory.resolve(NodeFiles.READ_TOKEN_FILE).toFile();
         for (File file : admin ? new File[] {adminFile, dataFile, readFile} : new File[] {dataFile, readFile}) {
             if (file.equals(readFile) && adminFile.exists() && !dataFile.exists()) {
                 break; // In a cluster without a data token, a client that sends no token may also write.

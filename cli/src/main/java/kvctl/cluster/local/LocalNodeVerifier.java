@@ -5,8 +5,8 @@ import java.io.UncheckedIOException;
 import java.util.OptionalLong;
 import kvctl.client.KvClient;
 import kvctl.client.NodeVerifier;
+import kvctl.platform.HardStateSlots;
 import kvctl.protocol.Internal;
-import kvctl.storage.wal.HardStateSlots;
 
 /**
  * Recognizes the nodes of a local cluster. A name and a port do not identify a node, because another user's cluster may

@@ -23,7 +23,7 @@ import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.platform.Platform;
 import kvctl.cluster.platform.ProcessId;
 import kvctl.cluster.view.Poll;
-import kvctl.node.auth.AccessPolicy;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.platform.OperatingSystem;
 import kvctl.platform.PlatformFiles;
@@ -289,7 +289,7 @@ public final class CdsArchive {
      * such client does not wait for them to load.
      */
     private static void sendTrainingRequest(int port, String request, Path temp) throws IOException {
-        String token = Files.readString(trainingCluster(temp).tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE))
+        String token = Files.readString(trainingCluster(temp).tokensDir().resolve(NodeFiles.ADMIN_TOKEN_FILE))
                 .strip();
         try (Socket socket = new Socket(Topology.DEFAULT_HOST, port)) {
             socket.setSoTimeout((int) NODE_READY_TIMEOUT_MS);

@@ -22,7 +22,7 @@ import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Survey;
 import kvctl.cluster.view.Time;
-import kvctl.node.BootstrapRecord;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Request;
@@ -356,7 +356,7 @@ public final class NodeStartupCoordinator {
     private @Nullable String hintToStartRemainingNodes(String node) {
         List<String> others = topology.present().stream()
                 .map(Topology.Node::name)
-                .filter(name -> !name.equals(node) && !BootstrapRecord.hasLostData(dir.dataDir(name)))
+                .filter(name -> !name.equals(node) && !NodeFiles.hasLostData(dir.dataDir(name)))
                 .toList();
         boolean isStartingAll = processes.size() == topology.present().size();
         boolean hasMajority = topology.shardMap().dataGroups().stream()

@@ -13,7 +13,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import kvctl.cluster.local.NodeRun.State;
-import kvctl.node.KeyVersionFloor;
+import kvctl.node.topology.KeyVersionFloor;
 import kvctl.node.topology.Topology;
 import kvctl.text.UserException;
 import org.junit.jupiter.api.BeforeEach;

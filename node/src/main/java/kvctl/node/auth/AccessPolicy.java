@@ -8,6 +8,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.List;
+import kvctl.node.topology.NodeFiles;
 import kvctl.protocol.Request;
 import kvctl.text.AccessTokenParser;
 
@@ -17,11 +18,6 @@ import kvctl.text.AccessTokenParser;
  * faults and connecting as a peer node. This class is immutable.
  */
 public final class AccessPolicy {
-    /** The names of the files that contain each role's access tokens, which {@link AccessTokenParser} parses. */
-    public static final String ADMIN_TOKEN_FILE = "admin.token";
-
-    public static final String DATA_TOKEN_FILE = "data.token";
-    public static final String READ_TOKEN_FILE = "read.token";
 
     /**
      * The policy that allows every client to do everything. It is for nodes without tokens, which listen only on
@@ -63,10 +59,10 @@ public final class AccessPolicy {
      *     read token is also in another file
      */
     public static AccessPolicy readTokenFiles(Path directory) throws IOException {
-        Path dataFile = directory.resolve(DATA_TOKEN_FILE);
-        Path readFile = directory.resolve(READ_TOKEN_FILE);
+        Path dataFile = directory.resolve(NodeFiles.DATA_TOKEN_FILE);
+        Path readFile = directory.resolve(NodeFiles.READ_TOKEN_FILE);
         return fromTokens(
-                readTokens(directory.resolve(ADMIN_TOKEN_FILE)),
+                readTokens(directory.resolve(NodeFiles.ADMIN_TOKEN_FILE)),
                 Files.notExists(dataFile, LinkOption.NOFOLLOW_LINKS) ? "" : readTokens(dataFile),
                 // This file may be empty, because that grants nothing. The systemd unit relies on it.
                 Files.notExists(readFile, LinkOption.NOFOLLOW_LINKS) ? "" : AccessTokenParser.readFile(readFile));

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.IntPredicate;
+import kvctl.node.topology.NodeFiles;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.Entry;
 import kvctl.raft.Message;
@@ -29,8 +30,6 @@ import org.jspecify.annotations.Nullable;
  * always accepted, because a restarted node could otherwise never recover its data.
  */
 public final class DiskSpaceTracker {
-    /** The low watermark for disks. Below this many free bytes, a node accepts only writes that free space. */
-    public static final long DISK_LOW_WATERMARK_BYTES = 64 << 20;
 
     /**
      * The low disk space watermark is divided by this to get the threshold below which the disk counts as full
@@ -90,7 +89,7 @@ public final class DiskSpaceTracker {
 
     /** Creates a free-space tracker for a node that stores its data on disk, with the default low watermark. */
     public DiskSpaceTracker(int nodeId, ControlMessageSender sender) {
-        this(nodeId, DISK_LOW_WATERMARK_BYTES, false, sender);
+        this(nodeId, NodeFiles.DISK_LOW_WATERMARK_BYTES, false, sender);
     }
 
     /**

@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.function.IntPredicate;
 import kvctl.node.health.GroupDiagnosis.Certainty;
 import kvctl.node.health.GroupDiagnosis.State;
+import kvctl.protocol.FaultEffect;
 import kvctl.protocol.GroupVoters;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;

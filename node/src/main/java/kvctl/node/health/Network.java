@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import kvctl.protocol.Fault;
+import kvctl.protocol.FaultEffect;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;

@@ -4,6 +4,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import kvctl.node.topology.JvmMemory;
 import kvctl.protocol.Limits;
 import kvctl.protocol.MemoryUsage;
 import kvctl.storage.common.StorageConfig;
@@ -18,10 +19,6 @@ import kvctl.storage.common.StorageConfig;
  * which shrink by {@link #borrowedBytes}.
  */
 public final class MemoryBudget {
-    public static final long DEFAULT_HEAP_BYTES = 256L << 20;
-
-    /** The heap that the minimum shares and the reserve need. A node with a smaller setting may grow to this size. */
-    public static final long MIN_SAFE_HEAP_BYTES = 128L << 20;
 
     /** A request or response up to this size is small, and has its own queues. */
     public static final int MAX_SMALL_BYTES = 16 << 10;
@@ -102,8 +99,8 @@ public final class MemoryBudget {
         }
 
         private long bytesFor(long heapBytes) {
-            double steps = (double) (maxHeapBytes(heapBytes) - MIN_SAFE_HEAP_BYTES)
-                    / (DEFAULT_HEAP_BYTES - MIN_SAFE_HEAP_BYTES);
+            double steps = (double) (JvmMemory.maxHeapBytes(heapBytes) - JvmMemory.MIN_SAFE_HEAP_BYTES)
+                    / (JvmMemory.DEFAULT_HEAP_BYTES - JvmMemory.MIN_SAFE_HEAP_BYTES);
             return Math.min(MAX_SHARE_BYTES, minBytes + (long) (steps * (defaultBytes - minBytes)));
         }
     }
@@ -121,16 +118,6 @@ public final class MemoryBudget {
         unborrowedBytes = limitBytes(Share.CONNECTIONS)
                 + limitBytes(Share.WATCHES)
                 - storageConfig().lendableBytes();
-    }
-
-    /** Returns the size to which the JVM must be allowed to grow the heap of a node with this setting. */
-    public static long maxHeapBytes(long heapBytes) {
-        return Math.max(heapBytes, MIN_SAFE_HEAP_BYTES);
-    }
-
-    /** Returns the direct memory that holds the unsent messages and responses, and the connections' read buffers. */
-    public static long maxDirectBytes(long heapBytes) {
-        return maxHeapBytes(heapBytes) / 2 + (32 << 20);
     }
 
     public MemoryShare share(Share share) {

@@ -10,9 +10,9 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import kvctl.check.TxnHistory;
-import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.core.RaftTimerClock;
 import kvctl.node.sim.FaultCoverage.Operation;
+import kvctl.node.topology.NodeFiles;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
 import kvctl.sim.ChaosInjector;
@@ -462,7 +462,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         return Fault.createSingleStepFault(
                 Fault.Kind.FULL_DISK, text, each -> each.nextLong(MAX_DISK_FULL_US), target -> {
                     MemoryDisk disk = clusterOf(target).server(nodeId).disk();
-                    disk.setFreeBytes(full ? 0 : DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES - 1);
+                    disk.setFreeBytes(full ? 0 : NodeFiles.DISK_LOW_WATERMARK_BYTES - 1);
                     return () -> disk.setFreeBytes(Long.MAX_VALUE);
                 });
     }

@@ -6,11 +6,11 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
-import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.sim.LastingFault.Kind;
 import kvctl.node.sim.LastingFault.Onset;
 import kvctl.node.topology.FailureDomains;
+import kvctl.node.topology.NodeFiles;
 import kvctl.protocol.ShardMap;
 import kvctl.sim.LinkFaults;
 import org.jspecify.annotations.Nullable;
@@ -170,7 +170,7 @@ final class LastingFaultInjector {
         for (SimServer server : cluster.servers()) {
             int id = server.nodeId();
             long freeBytes = spareBytes.containsKey(id)
-                    ? 2 * DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES + remainingSpareBytes(id)
+                    ? 2 * NodeFiles.DISK_LOW_WATERMARK_BYTES + remainingSpareBytes(id)
                     : Long.MAX_VALUE;
             server.disk().setFreeBytes(has(id, Kind.FULL_DISK) ? 0 : freeBytes);
             if (has(id, Kind.FAST_CLOCK) && server.isUpAndNotPaused()) {

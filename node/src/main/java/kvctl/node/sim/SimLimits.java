@@ -5,6 +5,7 @@ import kvctl.node.loop.Inbox;
 import kvctl.node.memory.CoreLimits;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.migration.MigrationLimits;
+import kvctl.node.topology.JvmMemory;
 import kvctl.sim.RandomConfigPicker;
 import kvctl.storage.common.DiskWaitTimer;
 import kvctl.storage.common.StorageConfig;
@@ -39,7 +40,7 @@ record SimLimits(
         StorageConfig defaults = StorageConfig.DEFAULT;
         return new SimLimits(
                 migration,
-                new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES).coreLimits(),
+                new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES).coreLimits(),
                 new StorageConfig(
                         defaults.cacheBytes(),
                         defaults.lockWaitMs(),

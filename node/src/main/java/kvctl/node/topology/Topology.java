@@ -7,7 +7,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
-import kvctl.node.memory.MemoryBudget;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.HashRing;
@@ -270,7 +269,7 @@ public record Topology(
         }
 
         public static final Settings DEFAULT =
-                new Settings(MemoryBudget.DEFAULT_HEAP_BYTES, 10_000, 16L << 20, 100, 500, false);
+                new Settings(JvmMemory.DEFAULT_HEAP_BYTES, 10_000, 16L << 20, 100, 500, false);
 
         /** Returns a copy with fault injection enabled. */
         Settings withFaultInjection() {
@@ -313,8 +312,8 @@ public record Topology(
             return List.of(
                     // Start with a large heap, because growing it takes a full GC.
                     "-Xms" + Math.min(heapBytes, 128L << 20),
-                    "-Xmx" + MemoryBudget.maxHeapBytes(heapBytes),
-                    "-XX:MaxDirectMemorySize=" + MemoryBudget.maxDirectBytes(heapBytes),
+                    "-Xmx" + JvmMemory.maxHeapBytes(heapBytes),
+                    "-XX:MaxDirectMemorySize=" + JvmMemory.maxDirectBytes(heapBytes),
                     // Grow the heap only as far as the live data requires.
                     "-XX:MinHeapFreeRatio=25",
                     "-Xss512k",

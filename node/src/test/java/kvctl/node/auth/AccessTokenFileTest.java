@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import kvctl.node.topology.NodeFiles;
 import kvctl.text.AccessTokenParser;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -40,9 +41,9 @@ final class AccessTokenFileTest {
 
     @Test
     void readTokenFileWithoutATokenGrantsNothing(@TempDir Path directory) throws IOException {
-        Files.writeString(directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "admin");
-        Files.writeString(directory.resolve(AccessPolicy.DATA_TOKEN_FILE), "data");
-        Files.writeString(directory.resolve(AccessPolicy.READ_TOKEN_FILE), "# none");
+        Files.writeString(directory.resolve(NodeFiles.ADMIN_TOKEN_FILE), "admin");
+        Files.writeString(directory.resolve(NodeFiles.DATA_TOKEN_FILE), "data");
+        Files.writeString(directory.resolve(NodeFiles.READ_TOKEN_FILE), "# none");
         AccessPolicy access = AccessPolicy.readTokenFiles(directory);
         assertThat(access.roleOf("")).isEqualTo(AccessPolicy.Role.NOBODY);
         assertThat(access.roleOf("# none")).isEqualTo(AccessPolicy.Role.NOBODY);
@@ -74,7 +75,7 @@ final class AccessTokenFileTest {
 
     @Test
     void tokenFileMayHaveBomAndCrlfButNotOnlyComments(@TempDir Path directory) throws IOException {
-        Path admin = Files.writeString(directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "\ufeffsecret\r\n");
+        Path admin = Files.writeString(directory.resolve(NodeFiles.ADMIN_TOKEN_FILE), "\ufeffsecret\r\n");
         assertThat(AccessPolicy.readTokenFiles(directory).peerToken()).isEqualTo("secret");
         Files.writeString(admin, "# the token\n# goes here\n");
         assertThatIOException()
@@ -92,8 +93,8 @@ final class AccessTokenFileTest {
     @ParameterizedTest
     @ValueSource(strings = {"#c0ffee\n", "\ufeff # left in June\r\n\r\n#c0ffee", "", " \n"})
     void dataTokenFileWithoutTokenIsRejected(String text, @TempDir Path directory) throws IOException {
-        Files.writeString(directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "secret");
-        Files.writeString(directory.resolve(AccessPolicy.DATA_TOKEN_FILE), text);
+        Files.writeString(directory.resolve(NodeFiles.ADMIN_TOKEN_FILE), "secret");
+        Files.writeString(directory.resolve(NodeFiles.DATA_TOKEN_FILE), text);
         assertThatIOException()
                 .isThrownBy(() -> AccessPolicy.readTokenFiles(directory))
                 .withMessageContaining("data.token");
@@ -101,8 +102,8 @@ final class AccessTokenFileTest {
 
     @Test
     void brokenLinkToDataTokenIsRejected(@TempDir Path directory) throws IOException {
-        Files.writeString(directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "secret");
-        Files.createSymbolicLink(directory.resolve(AccessPolicy.DATA_TOKEN_FILE), directory.resolve("unmounted"));
+        Files.writeString(directory.resolve(NodeFiles.ADMIN_TOKEN_FILE), "secret");
+        Files.createSymbolicLink(directory.resolve(NodeFiles.DATA_TOKEN_FILE), directory.resolve("unmounted"));
         assertThatIOException()
                 .isThrownBy(() -> AccessPolicy.readTokenFiles(directory))
                 .withMessageContaining("data.token");

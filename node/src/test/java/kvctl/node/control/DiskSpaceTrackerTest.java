@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import kvctl.node.topology.NodeFiles;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.Entry;
 import kvctl.raft.Message;
@@ -13,7 +14,7 @@ import org.junit.jupiter.api.Test;
 /** Tests when a node reports low disk space, and which writes and messages it accepts at each level (HAZARDS D12). */
 class DiskSpaceTrackerTest {
     private static final long PLENTY_FREE_BYTES = 1L << 40;
-    private static final long LOW_FREE_BYTES = DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES - 1;
+    private static final long LOW_FREE_BYTES = NodeFiles.DISK_LOW_WATERMARK_BYTES - 1;
 
     private final List<String> sent = new ArrayList<>();
     private final DiskSpaceTracker watermarks = new DiskSpaceTracker(
@@ -150,9 +151,7 @@ class DiskSpaceTrackerTest {
         assertThat(accepted)
                 .isBetween(
                         100,
-                        (int) DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES
-                                / DiskSpaceTracker.CRITICAL_BUDGET_DIVISOR
-                                / 4096);
+                        (int) NodeFiles.DISK_LOW_WATERMARK_BYTES / DiskSpaceTracker.CRITICAL_BUDGET_DIVISOR / 4096);
         assertThat(watermarks.hasSpaceForMessage(appendEntries(List.of(Entry.noop(1, 1)))))
                 .isTrue();
         assertThat(watermarks.hasSpaceForMessage(appendEntries(List.of()))).isTrue();

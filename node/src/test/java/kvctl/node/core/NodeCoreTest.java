@@ -4,8 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.SplittableRandom;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.memory.MemoryBudget;
+import kvctl.node.topology.JvmMemory;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.raft.Message;
 import kvctl.raft.StateMachine;
@@ -27,7 +28,7 @@ class NodeCoreTest {
                     new DroppingTransport(),
                     new SplittableRandom(1),
                     () -> null,
-                    new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES)),
+                    new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES)),
             0);
     private long nowMs;
 
@@ -71,7 +72,7 @@ class NodeCoreTest {
         long before = storage.diskUsage().bytes();
         core.receive(1, 2, new Message.InstallSnapshot(100, 2, 50, 1, 1, 0, chunk, false, 0, 1), nowMs);
         advanceAndRunIteration(1);
-        disk.setFreeBytes(DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES - 1);
+        disk.setFreeBytes(NodeFiles.DISK_LOW_WATERMARK_BYTES - 1);
         advanceAndRunIteration(100);
         advanceAndRunIteration(5_000);
         assertThat(storage.diskUsage().bytes())

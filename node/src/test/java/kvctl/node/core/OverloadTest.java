@@ -10,8 +10,9 @@ import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.memory.MemoryBudget;
+import kvctl.node.topology.JvmMemory;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
@@ -39,7 +40,7 @@ class OverloadTest {
     private static final long SLOW_READ_NS = DiskWaitTimer.MAX_WAIT_NS / 4;
     private static final int COLD_KEYS = 100;
 
-    private final MemoryBudget memory = new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES);
+    private final MemoryBudget memory = new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES);
     private final byte[] largeValue = new byte[MIB];
     private final MemoryDisk disk = new MemoryDisk();
     private Storage storage;
@@ -288,7 +289,7 @@ class OverloadTest {
     void D16_slowBackupIsEndedOnceWritesHaveUsedHalfOfTheFreeSpace() {
         IntStream.range(0, 8).forEach(i -> await(send(put("old" + i, largeValue))));
         long viewId = ((Response.ViewPage) readBackupPage(0)).viewId();
-        long capacityBytes = storage.diskUsage().bytes() + DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES + 200 * MIB;
+        long capacityBytes = storage.diskUsage().bytes() + NodeFiles.DISK_LOW_WATERMARK_BYTES + 200 * MIB;
 
         fillDiskUntil(capacityBytes, 110 * MIB);
         assertThat(readBackupPage(viewId)).isInstanceOf(Response.ViewPage.class);
@@ -307,7 +308,7 @@ class OverloadTest {
 
     /** Writes new keys until only the given space remains above the low watermark. */
     private void fillDiskUntil(long capacityBytes, long remainingBytes) {
-        while (storage.freeBytes() > DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES + remainingBytes) {
+        while (storage.freeBytes() > NodeFiles.DISK_LOW_WATERMARK_BYTES + remainingBytes) {
             await(send(put("new" + seq, largeValue)));
             disk.setFreeBytes(capacityBytes - storage.diskUsage().bytes());
             core.runMaintenance(nowMs);

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.memory.MemoryBudget;
+import kvctl.node.topology.JvmMemory;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.MigrationPhase;
@@ -69,7 +70,7 @@ class ShardFormatUpgradePolicyTest {
                         new FakeTransport(),
                         new SplittableRandom(1),
                         () -> null,
-                        new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES)),
+                        new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES)),
                 0);
         runIterations();
     }

@@ -9,6 +9,7 @@ import java.util.function.UnaryOperator;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.memory.CoreLimits;
 import kvctl.node.memory.MemoryBudget;
+import kvctl.node.topology.JvmMemory;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Request;
@@ -99,7 +100,7 @@ final class SingleNodeFixture {
                 return peerVersion == UNKNOWN_VERSION || peerVersion >= version ? null : "n2";
             }
         };
-        MemoryBudget memory = new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES);
+        MemoryBudget memory = new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES);
         storage = Storage.openSimulated(disk, new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
         core = new NodeCore(
                 topology,

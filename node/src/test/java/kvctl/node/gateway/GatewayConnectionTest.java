@@ -20,6 +20,7 @@ import kvctl.node.loop.Inbox;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.server.Server;
+import kvctl.node.topology.JvmMemory;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -37,12 +38,7 @@ class GatewayConnectionTest {
                 new NodeIdentity("test", topology, topology.node(1), 1, new KnownPeers(), AccessPolicy.OPEN, null);
         Inbox inbox = new Inbox(10, 1000, 10_000, 100 << 20);
         Server server = new Server(
-                self,
-                inbox,
-                topology::shardMap,
-                new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES),
-                1000,
-                failure -> {});
+                self, inbox, topology::shardMap, new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES), 1000, failure -> {});
         Gateway gateway = Gateway.create(self, server, null, nodeId -> true, channel.eventLoop());
         connection = new GatewayConnection(gateway.connections(), gateway.memory());
         channel.pipeline().addLast(connection);

@@ -9,6 +9,7 @@ import java.util.concurrent.TimeUnit;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.memory.MemoryBudget.Share;
 import kvctl.node.memory.MemoryReservation;
+import kvctl.node.topology.JvmMemory;
 import kvctl.protocol.LatencyEstimate;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -20,7 +21,7 @@ class GatewayMemoryLimiterTest {
     private static final long TIMEOUT_MS = 1000;
 
     private final EmbeddedChannel channel = new EmbeddedChannel();
-    private final MemoryBudget budget = new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES);
+    private final MemoryBudget budget = new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES);
     private final long maxReservedBytes = budget.limitBytes(Share.GATEWAY_REQUESTS);
     private final GatewayMemoryLimiter limiter =
             new GatewayMemoryLimiter(channel.eventLoop(), budget, TIMEOUT_MS, 60_000);

@@ -18,6 +18,7 @@ import kvctl.node.core.NodeCore;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.fault.FaultRegistry;
 import kvctl.node.memory.MemoryBudget;
+import kvctl.node.topology.JvmMemory;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -66,7 +67,7 @@ class NodeLoopTest {
                 transport,
                 new SplittableRandom(1),
                 this::throwSimulatedBug,
-                new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES));
+                new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES));
         core = new NodeCore(topology, 1, dependencies, MonotonicClock.nowMs() - 1_000);
         loop = new NodeLoop(
                 inbox,

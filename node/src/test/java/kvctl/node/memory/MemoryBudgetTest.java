@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import kvctl.node.memory.MemoryBudget.Share;
+import kvctl.node.topology.JvmMemory;
 import kvctl.protocol.Limits;
 import kvctl.storage.common.OpenFileLimit;
 import kvctl.storage.common.StorageConfig;
@@ -38,11 +39,11 @@ class MemoryBudgetTest {
         long direct = Stream.of(Share.PEER_OUTPUT, Share.RESPONSES, Share.READ_BUFFERS)
                 .mapToLong(budget::limitBytes)
                 .sum();
-        long withoutSurvivorSpace = MemoryBudget.maxHeapBytes(heapBytes) * 14 / 15;
+        long withoutSurvivorSpace = JvmMemory.maxHeapBytes(heapBytes) * 14 / 15;
 
         assertThat(onHeap - budget.storageConfig().lendableBytes() + MIN_RESERVE_BYTES)
                 .isLessThanOrEqualTo(withoutSurvivorSpace);
-        assertThat(direct + MIN_DIRECT_RESERVE_BYTES).isLessThanOrEqualTo(MemoryBudget.maxDirectBytes(heapBytes));
+        assertThat(direct + MIN_DIRECT_RESERVE_BYTES).isLessThanOrEqualTo(JvmMemory.maxDirectBytes(heapBytes));
     }
 
     @ParameterizedTest
@@ -58,7 +59,7 @@ class MemoryBudgetTest {
 
     @Test
     void defaultHeapHoldsThousandsOfConnectionsWithoutBorrowing() {
-        MemoryBudget budget = new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES);
+        MemoryBudget budget = new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES);
         budget.share(Share.CONNECTIONS).add(10 << 20);
 
         assertThat(budget.borrowedBytes()).isZero();
@@ -106,8 +107,8 @@ class MemoryBudgetTest {
 
     @Test
     void largerHeapBuysLargerCachesAndMemtables() {
-        MemoryBudget usual = new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES);
-        MemoryBudget large = new MemoryBudget(4 * MemoryBudget.DEFAULT_HEAP_BYTES);
+        MemoryBudget usual = new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES);
+        MemoryBudget large = new MemoryBudget(4 * JvmMemory.DEFAULT_HEAP_BYTES);
 
         assertThat(large.storageCacheBytes()).isGreaterThan(4 * usual.storageCacheBytes());
         assertThat(large.limitBytes(Share.MEMTABLES)).isGreaterThan(4 * usual.limitBytes(Share.MEMTABLES));

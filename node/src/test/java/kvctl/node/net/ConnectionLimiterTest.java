@@ -6,11 +6,12 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.embedded.EmbeddedChannel;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.memory.OpenFileBudget;
+import kvctl.node.topology.JvmMemory;
 import org.junit.jupiter.api.Test;
 
 final class ConnectionLimiterTest {
     private final ConnectionLimiter limiter = new ConnectionLimiter(
-            "n1", new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES), new OpenFileBudget(65_536), false, reason -> {});
+            "n1", new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES), new OpenFileBudget(65_536), false, reason -> {});
 
     @Test
     void A1_unauthenticatedRequestHeadsDoNotDisplaceClients() {

@@ -33,6 +33,7 @@ import kvctl.node.memory.MemoryBudget;
 import kvctl.node.net.FrameDecoder;
 import kvctl.node.net.FrameEncoder;
 import kvctl.node.topology.InitialLayout;
+import kvctl.node.topology.JvmMemory;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Fault;
@@ -59,7 +60,7 @@ import org.junit.jupiter.api.condition.OS;
 class PeerConnectionsTest {
     private ServerSocket serverSocket;
     private EventLoopGroup eventLoops;
-    private final MemoryBudget memory = new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES);
+    private final MemoryBudget memory = new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES);
     private final FaultRegistry faults = new FaultRegistry(1, 2, true);
     private volatile List<InetAddress> addresses;
     private Topology topology;

@@ -25,6 +25,8 @@ import kvctl.node.memory.MemoryBudget.Share;
 import kvctl.node.memory.MemoryShare;
 import kvctl.node.net.FrameDecoder;
 import kvctl.node.net.FrameEncoder;
+import kvctl.node.topology.JvmMemory;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Change;
@@ -64,7 +66,7 @@ class InboundConnectionTest {
                 self,
                 inbox,
                 () -> topology.shardMap(),
-                new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES),
+                new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES),
                 1000,
                 fatalError::set);
     }
@@ -206,7 +208,7 @@ class InboundConnectionTest {
 
     @Test
     void A10_reconfigurationAndFaultInjectionRequireAdminToken(@TempDir Path directory) throws Exception {
-        Files.writeString(directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "secret\n");
+        Files.writeString(directory.resolve(NodeFiles.ADMIN_TOKEN_FILE), "secret\n");
         self = new NodeIdentity(
                 "test", topology, topology.node(1), 1, new KnownPeers(), AccessPolicy.readTokenFiles(directory), null);
         EmbeddedChannel channel = connectWithHello(new Inbox(10, 1000, 10, 1000), new FaultRegistry(1, 1, true));

@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
-import kvctl.node.control.DiskSpaceTracker;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Txn;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 /** Tests that full disks cause no data loss, crash no node and need no restart to recover from (HAZARDS D12). */
 class FullDiskTest {
     private static final long SHORT_TIMEOUT_MS = 3_000;
-    private static final long LOW_SPACE_BYTES = DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES - 1;
+    private static final long LOW_SPACE_BYTES = NodeFiles.DISK_LOW_WATERMARK_BYTES - 1;
     private static final byte[] KEY = "a".getBytes(UTF_8);
 
     private final SimKvCluster cluster = new SimKvCluster(

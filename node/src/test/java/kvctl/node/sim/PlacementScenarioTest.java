@@ -11,8 +11,8 @@ import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import kvctl.client.KvClient;
-import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.placement.PlacementManager;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Fault;
@@ -302,7 +302,7 @@ class PlacementScenarioTest {
     void repairWaitsForSpaceForSmallRowsAndSaysSo() {
         start(REPAIRABLE + "groups: {g1: [n1, n2, n3]}", 4, id -> "host: db" + id);
         putKeys(500, 1);
-        cluster.server(4).disk().setFreeBytes(2 * DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES + 40_000);
+        cluster.server(4).disk().setFreeBytes(2 * NodeFiles.DISK_LOW_WATERMARK_BYTES + 40_000);
         cluster.crashNode(3);
 
         cluster.runFor(30_000);
@@ -312,7 +312,7 @@ class PlacementScenarioTest {
             assertThat(task.durationMs()).isBetween(25_000L, 31_000L);
         });
 
-        cluster.server(4).disk().setFreeBytes(2 * DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES + 100_000);
+        cluster.server(4).disk().setFreeBytes(2 * NodeFiles.DISK_LOW_WATERMARK_BYTES + 100_000);
         awaitVoters(1, "1,2,4");
     }
 

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.zip.CRC32C;
+import kvctl.platform.HardStateSlots;
 import kvctl.platform.OperatingSystem;
 import kvctl.platform.PlatformFiles;
 import kvctl.storage.common.DiskFaultHook;

@@ -27,7 +27,7 @@ import kvctl.client.KvException;
 import kvctl.client.Reads;
 import kvctl.client.RequestId;
 import kvctl.client.Result;
-import kvctl.node.KeyVersionFloor;
+import kvctl.node.topology.KeyVersionFloor;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.text.ExitCode;

@@ -12,7 +12,7 @@
  *
  * <p>A restore loads the keys, their values and their remaining TTLs, which count from the time of the restore. Each
  * key is mapped to its shard again, so the target cluster may have different groups and a different number of shards.
- * All shards continue above a {@link kvctl.node.KeyVersionFloor}, and each restored key gets a new version, so no version
+ * All shards continue above a {@link kvctl.node.topology.KeyVersionFloor}, and each restored key gets a new version, so no version
  * or fencing token from before the restore is valid for it. A backup does not contain the deduplication state, so an
  * earlier write that is retried with its {@code --request-id} counts as a new write. The whole file is read and
  * verified before the first key is written. An existing key is left unchanged, because it was written after the backup;

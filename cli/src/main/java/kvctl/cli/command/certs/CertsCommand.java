@@ -25,8 +25,8 @@ import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.StoredTopology;
-import kvctl.node.auth.AccessPolicy;
 import kvctl.node.certs.CertificateGenerator;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.platform.PlatformFiles;
@@ -67,7 +67,7 @@ import picocli.CommandLine.Option;
 final class CertsCommand implements Callable<Integer> {
     private static final String CA_NAME = CertificateGenerator.CA_NAME;
     private static final List<String> TOKEN_FILES =
-            List.of(AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE, AccessPolicy.READ_TOKEN_FILE);
+            List.of(NodeFiles.ADMIN_TOKEN_FILE, NodeFiles.DATA_TOKEN_FILE, NodeFiles.READ_TOKEN_FILE);
 
     private static final int MAX_VALIDITY_DAYS = 1_000_000;
 
@@ -321,14 +321,14 @@ final class CertsCommand implements Callable<Integer> {
     private boolean rotateToken(RotationStep step, String name) throws IOException {
         Path tokens = tokensDir.resolve(name);
         Path markerFile = tokensDir.resolve("." + name + ".next");
-        if (Files.notExists(tokens) && !name.equals(AccessPolicy.ADMIN_TOKEN_FILE)) {
+        if (Files.notExists(tokens) && !name.equals(NodeFiles.ADMIN_TOKEN_FILE)) {
             return false; // The other tokens are optional, and adding a data token would lock clients out.
         } else if (Files.notExists(tokens)) {
             throw nothingToRotateError(name);
         }
         String text = AccessTokenParser.readFile(tokens);
         List<String> old = AccessTokenParser.parseAllTokens(text);
-        if (name.equals(AccessPolicy.READ_TOKEN_FILE) && old.size() < (step == RotationStep.ADD ? 1 : 2)) {
+        if (name.equals(NodeFiles.READ_TOKEN_FILE) && old.size() < (step == RotationStep.ADD ? 1 : 2)) {
             return false; // The file may be empty, or may have been created after this rotation began.
         }
         AccessTokenParser.requireToken(name, text);
@@ -498,6 +498,6 @@ final class CertsCommand implements Callable<Integer> {
         shell.printInfo("      clients on other machines need ca.pem, client.pem, client-key.pem and a token:");
         shell.printInfo("        kvctl -c HOST:PORT --tls "
                 + CliText.quoteForHint(String.valueOf(certsDir.getFileName())) + " --token-file "
-                + CliText.quoteForHint(certsDir.getFileName() + "/" + AccessPolicy.DATA_TOKEN_FILE) + " status");
+                + CliText.quoteForHint(certsDir.getFileName() + "/" + NodeFiles.DATA_TOKEN_FILE) + " status");
     }
 }

@@ -11,8 +11,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.UnaryOperator;
-import kvctl.node.auth.AccessPolicy;
-import kvctl.node.memory.MemoryBudget;
+import kvctl.node.topology.JvmMemory;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.ServiceBuilder;
 import kvctl.node.topology.Topology;
 
@@ -89,7 +89,7 @@ public record DeploymentBundle(Map<String, String> files, boolean hasImage, List
      */
     static long memoryLimitMiB(Topology.Settings settings) {
         long heapBytes = settings.heapBytes();
-        return (MemoryBudget.maxHeapBytes(heapBytes) + MemoryBudget.maxDirectBytes(heapBytes) >> 20) + OVERHEAD_MIB;
+        return (JvmMemory.maxHeapBytes(heapBytes) + JvmMemory.maxDirectBytes(heapBytes) >> 20) + OVERHEAD_MIB;
     }
 
     /**
@@ -99,7 +99,7 @@ public record DeploymentBundle(Map<String, String> files, boolean hasImage, List
     static List<String> secretFileNames(String node, boolean hasReadToken) {
         List<String> names = secretFileNames(node, true, true);
         if (hasReadToken) {
-            names.add(AccessPolicy.READ_TOKEN_FILE);
+            names.add(NodeFiles.READ_TOKEN_FILE);
         }
         return names;
     }
@@ -111,7 +111,7 @@ public record DeploymentBundle(Map<String, String> files, boolean hasImage, List
             names.addAll(List.of("ca.pem", node + ".pem", node + "-key.pem"));
         }
         if (hasTokens) {
-            names.addAll(List.of(AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE));
+            names.addAll(List.of(NodeFiles.ADMIN_TOKEN_FILE, NodeFiles.DATA_TOKEN_FILE));
         }
         return names;
     }

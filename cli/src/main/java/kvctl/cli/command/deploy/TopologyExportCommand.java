@@ -14,8 +14,8 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
-import kvctl.node.auth.AccessPolicy;
 import kvctl.node.topology.NameConflicts;
+import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.protocol.SymbolicLinks;
@@ -212,7 +212,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
 
     private DeploymentBundle exportExisting(Topology topology) {
         // A container does not start if one of its secrets is missing, and a deployed cluster may have no read token.
-        boolean hasReadToken = Files.exists(file.resolveSibling("certs").resolve(AccessPolicy.READ_TOKEN_FILE));
+        boolean hasReadToken = Files.exists(file.resolveSibling("certs").resolve(NodeFiles.READ_TOKEN_FILE));
         return switch (platform) {
             case COMPOSE -> ComposeExporter.render(topology, hasReadToken);
             case K8S -> KubernetesExporter.render(topology, hasReadToken);

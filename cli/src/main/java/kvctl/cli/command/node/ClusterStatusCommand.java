@@ -18,8 +18,8 @@ import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.view.Survey;
 import kvctl.cluster.view.WipedNodeDetector;
-import kvctl.node.BootstrapRecord;
 import kvctl.node.health.NodeCondition;
+import kvctl.node.topology.NodeFiles;
 import kvctl.protocol.NodeStatus;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -132,7 +132,7 @@ final class ClusterStatusCommand implements Callable<Integer> {
                     status == null || status.rssBytes() == 0 ? null : (Object) status.rssBytes(),
                     status == null ? null : (Object) status.dataBytes(),
                     status == null ? List.of() : survey.apart(node.name()));
-            if (status == null && BootstrapRecord.hasLostData(dir.dataDir(node.name()))) {
+            if (status == null && NodeFiles.hasLostData(dir.dataDir(node.name()))) {
                 shell.printInfo(WipedNodeDetector.dataLossMessageWithHint(node.name()));
             }
         }

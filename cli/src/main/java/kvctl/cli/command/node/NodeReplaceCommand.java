@@ -12,7 +12,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.process.NodeProcessManager;
-import kvctl.node.BootstrapRecord;
+import kvctl.node.topology.NodeFiles;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -62,7 +62,7 @@ final class NodeReplaceCommand implements Callable<Integer> {
         ShardMap.Node node = NodeSelector.requireNode(shell.connection().fetchShardMap(), name);
         boolean needsConfirmation = !yes
                 && shell.console().isInteractive()
-                && !BootstrapRecord.hasLostData(cluster.dir().dataDir(name));
+                && !NodeFiles.hasLostData(cluster.dir().dataDir(name));
         if (needsConfirmation && !ConfirmPrompt.confirm(shell, "Delete all data on " + name + "?")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");

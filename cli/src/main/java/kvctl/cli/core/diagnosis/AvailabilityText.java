@@ -9,10 +9,10 @@ import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import kvctl.node.health.FaultEffect;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.health.GroupDiagnosis.Certainty;
 import kvctl.node.health.GroupDiagnosis.State;
+import kvctl.protocol.FaultEffect;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 

@@ -4,10 +4,10 @@ import java.util.List;
 import java.util.Map;
 import kvctl.client.KvException;
 import kvctl.cluster.local.NodeRun;
-import kvctl.node.health.FaultEffect;
 import kvctl.node.health.Network;
 import kvctl.node.health.NodeCondition;
 import kvctl.node.health.NodeReport;
+import kvctl.protocol.FaultEffect;
 import org.jspecify.annotations.Nullable;
 
 /**

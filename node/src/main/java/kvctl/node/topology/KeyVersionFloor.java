@@ -1,4 +1,4 @@
-package kvctl.node;
+package kvctl.node.topology;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -54,7 +54,7 @@ public final class KeyVersionFloor {
      * a restore.
      */
     public static Path filePath(Path dataDirectory) {
-        return BootstrapRecord.resolveMetadataFile(dataDirectory, "version-floor");
+        return NodeFiles.resolveMetadataFile(dataDirectory, "version-floor");
     }
 
     /**

@@ -1,4 +1,4 @@
-package kvctl.storage.wal;
+package kvctl.platform;
 
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
@@ -11,17 +11,17 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the two slots of the file {@code promises}. This class depends on no other part of the storage, because clients
- * of a local cluster and the test kit load it too.
+ * Reads the two slots of the file {@code promises}. Both the storage and the clients of a local cluster read
+ * this file.
  */
 public final class HardStateSlots {
-    static final String FILE_NAME = "promises";
-    static final int SLOT_BYTES = 128 << 10;
+    public static final String FILE_NAME = "promises";
+    public static final int SLOT_BYTES = 128 << 10;
 
     private HardStateSlots() {}
 
     /** Returns the content of a slot, or null if its length or checksum is wrong. */
-    static byte @Nullable [] read(RandomAccessFile file, int slot) throws IOException {
+    public static byte @Nullable [] read(RandomAccessFile file, int slot) throws IOException {
         byte[] header = new byte[8];
         file.seek((long) slot * SLOT_BYTES);
         file.readFully(header);

@@ -1,7 +1,4 @@
-package kvctl.node.health;
-
-import kvctl.protocol.Fault;
-import kvctl.protocol.FaultKind;
+package kvctl.protocol;
 
 /** How far an injected fault keeps a link or a node from taking part in a majority, in increasing order. */
 public enum FaultEffect {
@@ -54,7 +51,7 @@ public enum FaultEffect {
         return compareTo(other) >= 0;
     }
 
-    FaultEffect max(FaultEffect other) {
+    public FaultEffect max(FaultEffect other) {
         return isAtLeast(other) ? this : other;
     }
 }
