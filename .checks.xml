@@ -136,6 +136,8 @@
                 <root>protocol/src/test/java</root>
                 <root>storage/src/main/java</root>
                 <root>storage/src/test/java</root>
+                <root>node/topology/src/main/java</root>
+                <root>cli/cluster/src/main/java</root>
                 <root>node/src/main/java</root>
                 <root>node/src/test/java</root>
                 <root>cli/src/main/java</root>

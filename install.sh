@@ -254,7 +254,7 @@ fi
 
 built=cli/target/kvctl
 # Directories are compared too, because deleting a file updates its directory's modification time.
-is_current() { [ -e "$1" ] && [ -z "$(find pom.xml .mvn ./*/pom.xml ./*/src -newer "$1" | head -n 1)" ]; }
+is_current() { [ -e "$1" ] && [ -z "$(find pom.xml .mvn ./*/pom.xml ./*/src ./*/*/pom.xml ./*/*/src -newer "$1" | head -n 1)" ]; }
 if ! is_current $built; then
   info "building (the first build downloads dependencies and may take a few minutes)"
   mvn -B -q -DskipTests -Dmaven.javadoc.skip package -pl '!cli/testkit' || fail "the build failed, see above"

@@ -20,7 +20,9 @@
     <module>raft</module>
     <module>protocol</module>
     <module>storage</module>
+    <module>node/topology</module>
     <module>node</module>
+    <module>cli/cluster</module>
     <module>cli</module>
     <module>cli/testkit</module>
     <module>.checks.xml</module>
@@ -73,6 +75,16 @@
       <dependency>
         <groupId>kvctl</groupId>
         <artifactId>node</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>kvctl</groupId>
+        <artifactId>topology</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>kvctl</groupId>
+        <artifactId>cluster</artifactId>
         <version>${project.version}</version>
       </dependency>
 

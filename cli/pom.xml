@@ -16,6 +16,10 @@
   <dependencies>
     <dependency>
       <groupId>kvctl</groupId>
+      <artifactId>cluster</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>kvctl</groupId>
       <artifactId>node</artifactId>
     </dependency>
     <dependency>
@@ -35,10 +39,6 @@
       <artifactId>jline</artifactId>
     </dependency>
     <dependency>
-      <groupId>net.java.dev.jna</groupId>
-      <artifactId>jna</artifactId>
-    </dependency>
-    <dependency>
       <groupId>org.hdrhistogram</groupId>
       <artifactId>HdrHistogram</artifactId>
     </dependency>
@@ -53,12 +53,6 @@
     <dependency>
       <groupId>org.teavm</groupId>
       <artifactId>teavm-jso</artifactId>
-      <scope>provided</scope>
-    </dependency>
-    <dependency>
-      <!-- The JUnit extension for test clusters uses the JUnit version of the application. -->
-      <groupId>org.junit.jupiter</groupId>
-      <artifactId>junit-jupiter-api</artifactId>
       <scope>provided</scope>
     </dependency>
     <dependency>

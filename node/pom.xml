@@ -16,6 +16,10 @@
   <dependencies>
     <dependency>
       <groupId>kvctl</groupId>
+      <artifactId>topology</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>kvctl</groupId>
       <artifactId>raft</artifactId>
     </dependency>
     <dependency>

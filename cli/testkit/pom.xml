@@ -15,8 +15,8 @@
   <description>Starts kvctl clusters of real node processes in an application's tests.</description>
 
   <properties>
-    <!-- This module only packages classes of the cli module. -->
-    <library.sources>${project.basedir}/../src/main/java</library.sources>
+    <!-- This module only packages the modules cluster and topology. -->
+    <library.sources>${project.basedir}/../cluster/src/main/java</library.sources>
   </properties>
 
   <dependencies>
@@ -25,7 +25,7 @@
       <artifactId>protocol</artifactId>
     </dependency>
     <dependency>
-      <!-- The classes that are needed are copied into this jar, so applications do not inherit this dependency. -->
+      <!-- This jar contains the executable and the launcher, so applications do not inherit this dependency. -->
       <groupId>kvctl</groupId>
       <artifactId>cli</artifactId>
       <version>${project.version}</version>
@@ -80,9 +80,6 @@
             <configuration>
               <classifier>sources</classifier>
               <classesDirectory>${library.sources}</classesDirectory>
-              <includes>
-                <include>kvctl/cluster/**</include>
-              </includes>
             </configuration>
           </execution>
         </executions>
@@ -108,43 +105,14 @@
               <createDependencyReducedPom>false</createDependencyReducedPom>
               <artifactSet>
                 <includes>
-                  <include>kvctl:cli</include>
-                  <include>kvctl:node</include>
-                  <include>kvctl:storage</include>
+                  <include>kvctl:cluster</include>
+                  <include>kvctl:topology</include>
                   <include>com.fasterxml.jackson.core:jackson-core</include>
                   <include>com.fasterxml.jackson.dataformat:jackson-dataformat-yaml</include>
                   <include>org.yaml:snakeyaml</include>
                 </includes>
               </artifactSet>
               <filters>
-                <filter>
-                  <artifact>kvctl:cli</artifact>
-                  <includes>
-                    <include>kvctl/cluster/**</include>
-                  </includes>
-                  <excludes>
-                    <exclude>kvctl/cluster/local/Checkpoint*</exclude>
-                    <exclude>kvctl/cluster/process/*Program*</exclude>
-                  </excludes>
-                </filter>
-                <filter>
-                  <artifact>kvctl:node</artifact>
-                  <includes>
-                    <include>kvctl/node/topology/**</include>
-                    <include>kvctl/node/memory/**</include>
-                    <include>kvctl/node/BootstrapRecord*</include>
-                    <include>kvctl/node/NodeException*</include>
-                  </includes>
-                  <excludes>
-                    <exclude>kvctl/node/memory/OpenFileBudget*</exclude>
-                  </excludes>
-                </filter>
-                <filter>
-                  <artifact>kvctl:storage</artifact>
-                  <includes>
-                    <include>kvctl/storage/common/StorageConfig*</include>
-                  </includes>
-                </filter>
                 <filter>
                   <artifact>*:*</artifact>
                   <excludes>

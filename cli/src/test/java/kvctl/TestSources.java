@@ -26,6 +26,7 @@ public final class TestSources {
     private static final Pattern SKIPPED_METHOD = Pattern.compile(SKIP_ANNOTATION_REGEX);
     private static final Pattern SKIPPED_CLASS = Pattern.compile("^" + SKIP_ANNOTATION_REGEX, Pattern.MULTILINE);
 
+    private static final Pattern MODULE = Pattern.compile("<module>(.+)</module>");
     private static final Pattern PACKAGE_DECLARATION = Pattern.compile("^package ([\\w.]+);", Pattern.MULTILINE);
     private static final Pattern METHOD_DECLARATION = Pattern.compile("^ +(?:[\\w<>]+ )+(\\w+)\\(", Pattern.MULTILINE);
 
@@ -60,21 +61,21 @@ public final class TestSources {
         return listJavaFiles("src");
     }
 
-    private static List<Path> listJavaFiles(String directory) throws IOException {
-        try (Stream<Path> modules = Files.list(PROJECT_ROOT)) {
-            List<Path> files = new ArrayList<>();
-            for (Path module : modules.sorted().toList()) {
-                Path sources = module.resolve(directory);
-                if (Files.isDirectory(sources)) {
-                    try (Stream<Path> all = Files.walk(sources)) {
-                        all.filter(path -> path.toString().endsWith(".java"))
-                                .sorted()
-                                .forEach(files::add);
-                    }
+    /** Returns the Java files in the given directory of each module of the root POM. */
+    public static List<Path> listJavaFiles(String directory) throws IOException {
+        List<Path> files = new ArrayList<>();
+        Matcher module = MODULE.matcher(Files.readString(PROJECT_ROOT.resolve("pom.xml")));
+        while (module.find()) {
+            Path sources = PROJECT_ROOT.resolve(module.group(1)).resolve(directory);
+            if (Files.isDirectory(sources)) {
+                try (Stream<Path> all = Files.walk(sources)) {
+                    all.filter(path -> path.toString().endsWith(".java"))
+                            .sorted()
+                            .forEach(files::add);
                 }
             }
-            return files;
         }
+        return files;
     }
 
     /**

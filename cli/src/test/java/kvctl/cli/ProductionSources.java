@@ -6,11 +6,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
+import kvctl.TestSources;
 
 /** Finds production classes by scanning their source files, so that tests do not have to list them by name. */
 final class ProductionSources {
-    private static final List<String> MODULES = List.of("raft", "protocol", "storage", "node", "cli");
 
     private ProductionSources() {}
 
@@ -27,14 +26,10 @@ final class ProductionSources {
     /** Returns the production source files that contain a match for {@code content}. */
     static List<Path> filesMatching(Pattern content) throws IOException {
         List<Path> matches = new ArrayList<>();
-        for (String module : MODULES) {
-            try (Stream<Path> files = Files.walk(Path.of("..", module, "src/main/java"))) {
-                for (Path file : files.sorted().toList()) {
-                    if (file.getFileName().toString().matches("[^-]+\\.java")
-                            && content.matcher(Files.readString(file)).find()) {
-                        matches.add(file);
-                    }
-                }
+        for (Path file : TestSources.listJavaFiles("src/main/java")) {
+            if (!file.endsWith("package-info.java")
+                    && content.matcher(Files.readString(file)).find()) {
+                matches.add(file);
             }
         }
         return matches;

@@ -34,8 +34,8 @@ class PublicApiJavadocTest {
             strings = {
                 "../protocol/src/main/java/kvctl/client",
                 "../protocol/src/main/java/kvctl/check",
-                "src/main/java/kvctl/cluster",
-                "src/main/java/kvctl/cluster/junit"
+                "cluster/src/main/java/kvctl/cluster",
+                "cluster/src/main/java/kvctl/cluster/junit"
             })
     void publicDeclarationsHaveJavadoc(String packageDirectory) throws IOException {
         assertThat(findUndocumented(Path.of(packageDirectory))).isEmpty();

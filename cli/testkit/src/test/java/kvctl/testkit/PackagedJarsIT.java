@@ -40,12 +40,11 @@ final class PackagedJarsIT {
 
     @Test
     void testKitNeedsOnlyTheClientAndJUnit() {
-        // A test cluster runs no external program, uses no data binding, and needs only constants of AccessPolicy.
+        // A test cluster uses no data binding.
         // Only Windows needs JNA, which a profile of the POM adds there.
         assertThat(findMissingClasses(jar("protocol", ""), jar("testkit", "")))
-                .allMatch(
-                        name -> name.matches(
-                                "com\\.sun\\.jna\\..*|org\\.(junit|opentest4j)\\..*|kvctl\\..*(Program.*|AccessPolicy)|kvctl\\.shaded\\.jackson\\.databind\\..*"));
+                .allMatch(name -> name.matches(
+                        "com\\.sun\\.jna\\..*|org\\.(junit|opentest4j)\\..*|kvctl\\.shaded\\.jackson\\.databind\\..*"));
     }
 
     @Test
