@@ -240,7 +240,8 @@ install_wine() {
 if [ $long = yes ]; then
   install_wine || info "skipping the tests under Wine, which need x86-64 Linux, Wine and micromamba"
   .ci/check-js
-  run_tests -Dwhole -Dkvctl.rounds=long
+  .ci/check --all
+  run_tests -Dkvctl.rounds=long
 elif [ "$mode" = test ]; then
   run_tests -Dquick -pl cli -am
 fi

@@ -25,7 +25,6 @@
     <module>cli/cluster</module>
     <module>cli</module>
     <module>cli/testkit</module>
-    <module>.checks.xml</module>
   </modules>
 
   <properties>
@@ -38,7 +37,7 @@
     <netty.version>4.2.22.Final</netty.version>
     <jackson.version>2.22.4</jackson.version>
     <teavm.version>0.16.0</teavm.version>
-    <!-- Spotless runs once for all modules, in .checks.xml. -->
+    <!-- Spotless runs once for all modules, in the root project. -->
     <spotless.skip>true</spotless.skip>
 
     <!-- The JUnit tags to exclude. The profiles below override this list. -->
@@ -284,7 +283,7 @@
           <version>3.15.0</version>
           <configuration>
             <parameters>true</parameters>
-            <!-- The linters run in .checks.xml, so neither annotation processing nor warnings are needed here. -->
+            <!-- The linters run in .ci/pom.xml, so neither annotation processing nor warnings are needed here. -->
             <proc>none</proc>
             <showWarnings>false</showWarnings>
             <compilerArgs>
@@ -402,6 +401,16 @@
         </plugin>
       </plugins>
     </pluginManagement>
+    <plugins>
+      <plugin>
+        <groupId>com.diffplug.spotless</groupId>
+        <artifactId>spotless-maven-plugin</artifactId>
+        <inherited>false</inherited>
+        <configuration>
+          <skip>false</skip>
+        </configuration>
+      </plugin>
+    </plugins>
   </build>
 
   <profiles>

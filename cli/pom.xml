@@ -110,7 +110,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- Silences the warnings about sun.misc.Signal, as in .checks.xml. -->
+        <!-- Silences the warnings about sun.misc.Signal, as in .ci/pom.xml. -->
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
           <forceLegacyJavacApi>true</forceLegacyJavacApi>

@@ -7,16 +7,14 @@
     <groupId>kvctl</groupId>
     <artifactId>kvctl-parent</artifactId>
     <version>0.1.0</version>
-    <relativePath>pom.xml</relativePath>
   </parent>
 
   <artifactId>checks</artifactId>
   <packaging>pom</packaging>
   <name>kvctl checks</name>
-  <description>Runs the static checks on the sources of all modules in one pass, in parallel with their build.</description>
+  <description>Runs the compiler's linters and Error Prone on all modules in one pass. See .ci/check.</description>
 
   <properties>
-    <spotless.skip>false</spotless.skip>
     <!-- 2.42.0 is the last version of Error Prone that runs on JDK 17. -->
     <errorprone.version>2.42.0</errorprone.version>
     <!-- With a release option, javac's warning about sun.misc.Signal cannot be suppressed. The modules' own builds still
@@ -130,19 +128,19 @@
             </goals>
             <configuration>
               <compileSourceRoots>
-                <root>raft/src/main/java</root>
-                <root>raft/src/test/java</root>
-                <root>protocol/src/main/java</root>
-                <root>protocol/src/test/java</root>
-                <root>storage/src/main/java</root>
-                <root>storage/src/test/java</root>
-                <root>node/topology/src/main/java</root>
-                <root>cli/cluster/src/main/java</root>
-                <root>node/src/main/java</root>
-                <root>node/src/test/java</root>
-                <root>cli/src/main/java</root>
-                <root>cli/src/test/java</root>
-                <root>cli/testkit/src/test/java</root>
+                <root>../raft/src/main/java</root>
+                <root>../raft/src/test/java</root>
+                <root>../protocol/src/main/java</root>
+                <root>../protocol/src/test/java</root>
+                <root>../storage/src/main/java</root>
+                <root>../storage/src/test/java</root>
+                <root>../node/topology/src/main/java</root>
+                <root>../cli/cluster/src/main/java</root>
+                <root>../node/src/main/java</root>
+                <root>../node/src/test/java</root>
+                <root>../cli/src/main/java</root>
+                <root>../cli/src/test/java</root>
+                <root>../cli/testkit/src/test/java</root>
               </compileSourceRoots>
               <testIncludes>
                 <include>${checked.files}</include>
@@ -209,60 +207,6 @@
           </execution>
         </executions>
       </plugin>
-      <plugin>
-        <groupId>com.diffplug.spotless</groupId>
-        <artifactId>spotless-maven-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>format</id>
-            <phase>verify</phase>
-            <goals>
-              <goal>check</goal>
-            </goals>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <artifactId>maven-antrun-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>sizes</id>
-            <phase>verify</phase>
-            <goals>
-              <goal>run</goal>
-            </goals>
-            <configuration>
-              <target>
-                <exec executable="${java.home}/bin/java" dir="${project.basedir}" failonerror="true">
-                  <arg line="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC .ci/Sizes.java"/>
-                </exec>
-              </target>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <profile>
-      <!-- The long tests pass -Dwhole. The dependency on node makes this module start together with cli, whose
-           compilation and unit tests leave a CPU idle. Without this profile, `mvn verify -pl .checks.xml` needs no
-           other module. -->
-      <id>beside-cli</id>
-      <activation>
-        <property>
-          <name>whole</name>
-        </property>
-      </activation>
-      <dependencies>
-        <dependency>
-          <groupId>kvctl</groupId>
-          <artifactId>node</artifactId>
-          <version>${project.version}</version>
-          <type>pom</type>
-        </dependency>
-      </dependencies>
-    </profile>
-  </profiles>
 </project>
