@@ -241,9 +241,9 @@ if [ $long = yes ]; then
   install_wine || info "skipping the tests under Wine, which need x86-64 Linux, Wine and micromamba"
   .ci/check-js
   .ci/check --all
-  run_tests -Dkvctl.rounds=long
+  run_tests -Dkvctl.tests=ci
 elif [ "$mode" = test ]; then
-  run_tests -Dquick -pl cli -am
+  run_tests -Dmaven.javadoc.skip -pl cli -am
 fi
 
 if [ "$mode" = library ]; then

@@ -40,11 +40,10 @@
     <!-- Spotless runs once for all modules, in the root project. -->
     <spotless.skip>true</spotless.skip>
 
-    <!-- The JUnit tags to exclude. The profiles below override this list. -->
-    <excludedTags>full,long</excludedTags>
-    <!-- Tests tagged "alone" get one CPU each. The "full" profile runs them one at a time, because it includes
-         performance measurements. -->
-    <alone.forks>2</alone.forks>
+    <!-- The JUnit tags of the short test set. With -Dkvctl.tests=ci or soak, the profiles below override them. -->
+    <excludedTags>ci,soak</excludedTags>
+    <integrationTags>short</integrationTags>
+    <skipAloneTests>true</skipAloneTests>
     <!-- The JVM options of every test process. sun.nio.ch is opened as in the manifest of the shipped jar; see
          Add-Opens in cli/pom.xml. Concurrent test processes derive their ports and directories from kvctl.fork. Maven
          substitutes the fork number only in an argument line; as a separate system property it would be empty. -->
@@ -319,6 +318,7 @@
           <configuration>
             <argLine>${test.jvm}</argLine>
             <forkCount>1</forkCount>
+            <groups>${integrationTags}</groups>
             <excludedGroups>${excludedTags}</excludedGroups>
             <trimStackTrace>false</trimStackTrace>
             <properties>
@@ -415,45 +415,31 @@
 
   <profiles>
     <profile>
-      <!-- mvn verify -Dquick is the test set of install.sh. It skips the tests tagged "slow", which take long or need other
-           programs, and runs only the integration tests tagged "smoke". -->
-      <id>quick</id>
+      <id>ci</id>
       <activation>
         <property>
-          <name>quick</name>
+          <name>kvctl.tests</name>
+          <value>ci</value>
         </property>
       </activation>
       <properties>
-        <excludedTags>full,long,slow</excludedTags>
-        <maven.javadoc.skip>true</maven.javadoc.skip>
+        <excludedTags>soak</excludedTags>
+        <integrationTags/>
+        <skipAloneTests>false</skipAloneTests>
       </properties>
     </profile>
     <profile>
-      <!-- mvn verify -Dkvctl.rounds=long adds the longest scenarios, more seeds, and the tests of the simulators. -->
-      <id>long</id>
+      <id>soak</id>
       <activation>
         <property>
-          <name>kvctl.rounds</name>
-          <value>long</value>
-        </property>
-      </activation>
-      <properties>
-        <excludedTags>full</excludedTags>
-      </properties>
-    </profile>
-    <profile>
-      <!-- mvn verify -Dkvctl.rounds=full runs more rounds with real processes, and adds the real-process versions of
-           tests that every build runs in simulation. -->
-      <id>full</id>
-      <activation>
-        <property>
-          <name>kvctl.rounds</name>
-          <value>full</value>
+          <name>kvctl.tests</name>
+          <value>soak</value>
         </property>
       </activation>
       <properties>
         <excludedTags/>
-        <alone.forks>1</alone.forks>
+        <integrationTags/>
+        <skipAloneTests>false</skipAloneTests>
       </properties>
     </profile>
   </profiles>

@@ -334,7 +334,7 @@
             <junit.jupiter.extensions.autodetection.enabled>true</junit.jupiter.extensions.autodetection.enabled>
           </systemPropertyVariables>
           <environmentVariables>
-            <!-- Keeps the class data sharing archives out of the developer's home directory. See Shipped.cache(). -->
+            <!-- Keeps the class data sharing archives out of the developer's home directory. -->
             <XDG_CACHE_HOME>${project.build.directory}/start-archives</XDG_CACHE_HOME>
           </environmentVariables>
         </configuration>
@@ -361,9 +361,10 @@
               <goal>integration-test</goal>
             </goals>
             <configuration>
+              <skipITs>${skipAloneTests}</skipITs>
               <groups>alone</groups>
               <excludedGroups>swarm,${excludedTags}</excludedGroups>
-              <forkCount>${alone.forks}</forkCount>
+              <forkCount>2</forkCount>
               <!-- The suffix keeps the reports apart, because a class may have tests in both executions. -->
               <reportNameSuffix>alone</reportNameSuffix>
             </configuration>
@@ -375,6 +376,7 @@
               <goal>integration-test</goal>
             </goals>
             <configuration>
+              <skipITs>${skipAloneTests}</skipITs>
               <groups>swarm</groups>
             </configuration>
           </execution>
@@ -389,38 +391,6 @@
     </plugins>
   </build>
   <profiles>
-    <profile>
-      <!-- Limits the integration tests to those tagged "smoke"; see the profile of this name in the parent POM. -->
-      <id>quick</id>
-      <activation>
-        <property>
-          <name>quick</name>
-        </property>
-      </activation>
-      <build>
-        <plugins>
-          <plugin>
-            <artifactId>maven-failsafe-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>together</id>
-                <configuration>
-                  <groups>smoke</groups>
-                </configuration>
-              </execution>
-              <execution>
-                <id>alone</id>
-                <phase>none</phase>
-              </execution>
-              <execution>
-                <id>swarm</id>
-                <phase>none</phase>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
     <profile>
       <!-- Run with `mvn -Pfuzz -pl cli process-test-classes -Dfuzz=Frame`; see node/docs/test-reference.md. The fuzz
            targets are plain methods, so only this profile depends on Jazzer. -->

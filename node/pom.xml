@@ -130,7 +130,6 @@
                 <include>kvctl/Chromium*</include>
                 <include>kvctl/CpuTimeReport*</include>
                 <include>kvctl/ReleasedNames*</include>
-                <include>kvctl/Rounds*</include>
                 <include>META-INF/services/*</include>
               </includes>
             </configuration>

@@ -19,12 +19,13 @@
         <artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution>
-            <!-- The test jar contains the helpers for golden files and seeds, which node and cli also use. -->
+            <!-- The test jar contains the helpers for test sets, golden files and seeds, which other modules use. -->
             <goals>
               <goal>test-jar</goal>
             </goals>
             <configuration>
               <includes>
+                <include>kvctl/TestSet*</include>
                 <include>kvctl/GoldenFiles*</include>
                 <include>kvctl/sim/SeedRange*</include>
                 <include>kvctl/sim/SeedResults*</include>

@@ -31,6 +31,13 @@
       <groupId>org.jetbrains.xodus</groupId>
       <artifactId>xodus-environment</artifactId>
     </dependency>
+    <dependency>
+      <groupId>kvctl</groupId>
+      <artifactId>raft</artifactId>
+      <version>${project.version}</version>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

@@ -38,7 +38,7 @@ jobs:
           java-version: ${{ matrix.java }}
           cache: maven
       - name: Run the tests that need no multi-process cluster
-        run: mvn -B -Dquick test
+        run: mvn -B test
 
   macos:
     runs-on: macos-latest
@@ -51,7 +51,7 @@ jobs:
           java-version: 17
           cache: maven
       - name: Run the tests that need no multi-process cluster
-        run: mvn -B -Dquick test
+        run: mvn -B test
       - name: Start a cluster and kill its leader
         run: |
           ./install.sh
@@ -74,7 +74,7 @@ jobs:
           cache: maven
       - name: Run a session on real nodes
         run: >-
-          mvn -B verify -pl cli -am "-Dkvctl.rounds=full" "-Dtest=None" "-Dit.test=PortableSessionIT"
+          mvn -B verify -pl cli -am "-Dkvctl.tests=soak" "-Dtest=None" "-Dit.test=PortableSessionIT"
           "-Dsurefire.failIfNoSpecifiedTests=false" "-Dfailsafe.failIfNoSpecifiedTests=false"
       - name: Run the storage tests
-        run: mvn -B -Dquick test -pl storage -am "-Dtest=kvctl/storage/**/*Test" "-Dsurefire.failIfNoSpecifiedTests=false"
+        run: mvn -B test -pl storage -am "-Dtest=kvctl/storage/**/*Test" "-Dsurefire.failIfNoSpecifiedTests=false"

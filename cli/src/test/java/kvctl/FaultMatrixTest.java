@@ -60,7 +60,7 @@ class FaultMatrixTest {
             return !tokensForKeyword("process").isEmpty()
                     || tokensForKeyword("script").stream()
                             .map(FaultScript::forFileName)
-                            .anyMatch(FaultScript::runsOnRealProcessesInEveryBuild);
+                            .anyMatch(FaultScript::runsOnRealProcessesInCi);
         }
     }
 

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Checks that every rule in {@code raft/HAZARDS.md} either names a test that is tagged with the rule's id and runs in
- * the default build, or gives a reason for having no test.
+ * CI, or gives a reason for having no test.
  */
 class HazardsTest {
     private static final Path HAZARDS_FILE = TestSources.PROJECT_ROOT.resolve("raft/HAZARDS.md");
@@ -96,14 +96,14 @@ class HazardsTest {
     }
 
     @Test
-    void hazardIdsCountOnlyOnTestsThatRunInEveryBuild() {
-        List<TestMethod> found = TestSources.parseTestsRunInEveryBuild("X", """
+    void hazardIdsCountOnlyOnTestsThatRunInCi() {
+        List<TestMethod> found = TestSources.parseTestsRunInCi("X", """
                 /** Of a class: HAZARDS A1. */
                 class X {
                     // R2 in a comment, and "R3_inAString"
 
                     /** Holds up (HAZARDS D4, D5). S1 is a server. */
-                    @Tag("slow")
+                    @Tag("ci")
                     @Test
                     void R1_E2_twoOfThem() {}
 
@@ -118,9 +118,9 @@ class HazardsTest {
                     @Disabled
                     void A4_isOff() {}
 
-                    @Tag("long")
+                    @Tag("soak")
                     @Test
-                    void A6_isNotInEveryBuild() {}
+                    void A6_isNotInCi() {}
 
                     @TestFactory
                     Stream<DynamicTest> A5_made() {}
@@ -130,8 +130,8 @@ class HazardsTest {
         assertThat(hazardIdsOf(found.get(0))).containsExactly("D4", "D5", "E2", "R1");
         assertThat(hazardIdsOf(found.get(1))).isEmpty();
         assertThat(hazardIdsOf(found.get(2))).containsExactly("A5");
-        assertThat(TestSources.parseTestsRunInEveryBuild(
-                        "Y", "@Tag(\"full\")\nclass Y {\n\n    @Test\n    void A7_ofTheClass() {}\n}\n"))
+        assertThat(TestSources.parseTestsRunInCi(
+                        "Y", "@Tag(\"soak\")\nclass Y {\n\n    @Test\n    void A7_ofTheClass() {}\n}\n"))
                 .isEmpty();
     }
 }

@@ -24,7 +24,6 @@ import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.core.importer.Location;
 import com.tngtech.archunit.junit.AnalyzeClasses;
-import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import java.io.IOException;
@@ -47,7 +46,6 @@ import kvctl.protocol.Txn;
 @AnalyzeClasses(
         packages = "kvctl",
         importOptions = {ImportOption.DoNotIncludeTests.class, LayeringTest.ExcludeTestJars.class})
-@ArchTag("slow")
 final class LayeringTest {
     /** Excludes the test classes of other modules, which Maven provides as jars. */
     static final class ExcludeTestJars implements ImportOption {

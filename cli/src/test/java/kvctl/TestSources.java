@@ -22,7 +22,7 @@ public final class TestSources {
     private static final Pattern TEST_ANNOTATION =
             Pattern.compile("^ +@(Test|ParameterizedTest|TestFactory|ForEach\\w*Seed)\\b", Pattern.MULTILINE);
 
-    private static final String SKIP_ANNOTATION_REGEX = "@(Disabled|Tag\\(\"(long|full)\"\\))";
+    private static final String SKIP_ANNOTATION_REGEX = "@(Disabled|Tag\\(\"soak\"\\))";
     private static final Pattern SKIPPED_METHOD = Pattern.compile(SKIP_ANNOTATION_REGEX);
     private static final Pattern SKIPPED_CLASS = Pattern.compile("^" + SKIP_ANNOTATION_REGEX, Pattern.MULTILINE);
 
@@ -51,7 +51,7 @@ public final class TestSources {
         List<TestMethod> found = new ArrayList<>();
         for (Path file : listJavaFiles("src/test/java")) {
             String className = file.getFileName().toString().replace(".java", "");
-            found.addAll(parseTestsRunInEveryBuild(className, Files.readString(file)));
+            found.addAll(parseTestsRunInCi(className, Files.readString(file)));
         }
         return found;
     }
@@ -79,10 +79,10 @@ public final class TestSources {
     }
 
     /**
-     * Returns the test methods in one source file that run in every build, which excludes disabled tests and those
-     * tagged {@code long} or {@code full}.
+     * Returns the test methods in one source file that run in CI, which excludes disabled tests and those
+     * tagged {@code soak}.
      */
-    static List<TestMethod> parseTestsRunInEveryBuild(String className, String source) {
+    static List<TestMethod> parseTestsRunInCi(String className, String source) {
         List<TestMethod> found = new ArrayList<>();
         Matcher declared = PACKAGE_DECLARATION.matcher(source);
         String packageName = declared.find() ? declared.group(1) : "";

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Cancels the commands that process many keys at successive points in virtual time, until one run finishes first. */
-@Tag("slow")
+@Tag("ci")
 final class CancelledBulkCommandsTest {
     private static final int KEYS = 40;
     private static final long STEP_MS = 10;

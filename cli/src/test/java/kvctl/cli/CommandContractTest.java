@@ -469,7 +469,7 @@ final class CommandContractTest extends FakeNodeTestBase {
 
     /** A user who accepts a "Did you mean" suggestion must not lose a node or a key as a result. */
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void destructiveCommandsAreSuggestedOnlyForCloseTypos() {
         for (String name : List.of("lease", "more", "mode", "head", "step", "flushall", "shop2")) {
             assertError(2, "Unknown command '" + name + "'.", name);
@@ -553,7 +553,7 @@ final class CommandContractTest extends FakeNodeTestBase {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void simulateCanReplaySeedWithSubsetOfFaults() {
         assertThat(kv.run("simulate", "--seed", "3", "--only", "none", "-o", "json"))
                 .isZero();

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
  * Checks the commands that the strings in the production sources suggest, for the shell and for the REPL. This covers
  * the errors that no test provokes.
  */
-@Tag("slow")
+@Tag("ci")
 final class HintsInSourcesTest {
     /** Strings that look like a command but are never shown as one. */
     private static final Set<String> NOT_HINTS = Set.of(

@@ -11,7 +11,6 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import kvctl.protocol.Limits;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,7 +36,6 @@ class LargeValuesIT extends FakeNodeTestBase {
     }
 
     @Test
-    @Tag("long")
     void quotesArePrintedInEveryFormat() throws Exception {
         assertPrintedInEveryFormat(("\"".repeat(MAX_VALUE_BYTES - 3) + "€").getBytes(UTF_8));
     }
@@ -55,7 +53,6 @@ class LargeValuesIT extends FakeNodeTestBase {
     }
 
     @Test
-    @Tag("long")
     void invalidUtf8IsPrintedInEveryFormat() throws Exception {
         byte[] value = new byte[MAX_VALUE_BYTES];
         Arrays.fill(value, (byte) 0xc2);
@@ -81,7 +78,6 @@ class LargeValuesIT extends FakeNodeTestBase {
     }
 
     @Test
-    @Tag("long")
     void fullyEscapedValueOfTheMaximumSizeFitsInAScriptLine() throws Exception {
         assertThat(runScript(writeScript("put big \"", "\\u0000", MAX_VALUE_BYTES, "\"\n")))
                 .isEqualTo(new ProcessResult(0, 0, ""));
@@ -98,7 +94,6 @@ class LargeValuesIT extends FakeNodeTestBase {
     }
 
     @ParameterizedTest
-    @Tag("long")
     @CsvSource(delimiter = '|', textBlock = """
             put k "  | €€€€€\\n | 2000000 | The line is too long
             put k €  | xxxxxxxx | 3000000 | This argument is too long

@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.FieldSource;
  * Runs the commands that send several writes under random faults, and compares the outcome that they report with the
  * store after the faults have been removed (HAZARDS E10).
  */
-@Tag("slow")
+@Tag("ci")
 final class MultiWriteOutcomeTest {
     private static final int SEEDS = Integer.getInteger("seeds", 20);
     private static final int KEYS = 8;

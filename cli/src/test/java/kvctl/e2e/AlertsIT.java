@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests the alert rules and the dashboard in {@code examples/monitoring} with a real Prometheus server that scrapes a
  * real cluster.
  */
-@Tag("full")
+@Tag("soak")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class AlertsIT {
     private static final Path EXAMPLES =

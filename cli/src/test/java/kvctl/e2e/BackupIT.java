@@ -20,7 +20,6 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
@@ -117,7 +116,6 @@ final class BackupIT {
      * row with an invalid checksum.
      */
     @Order(1)
-    @Tag("long")
     @Test
     void divergentReplicaIsReportedAndRepairedFromPeers() throws Exception {
         overwriteStoredRow("n3", "k:7", true);

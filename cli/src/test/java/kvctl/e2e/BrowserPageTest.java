@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that an error in a page's script fails the browser test that has opened the page. */
-@Tag("slow")
+@Tag("ci")
 final class BrowserPageTest {
     @TempDir
     Path temp;

@@ -6,12 +6,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import kvctl.cluster.view.Poll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that SIGTERM ends {@code kvctl check FILE} while it searches for a linearization. */
-@Tag("long")
 final class CheckFileSignalIT {
     private static final String OPERATION = """
             {"process": %s, "kind": "%s", "key": "k%s", "startNs": %s, "endNs": %s, "outcome": "done", %s}

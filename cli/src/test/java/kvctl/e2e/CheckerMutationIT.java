@@ -1,6 +1,6 @@
 package kvctl.e2e;
 
-import static kvctl.Rounds.FULL;
+import static kvctl.TestSet.IS_SOAK;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -16,7 +16,6 @@ import kvctl.cli.BuildArtifacts;
 import kvctl.node.mutants.InMemoryCompiler;
 import kvctl.node.mutants.Mutant;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -26,13 +25,12 @@ import org.junit.jupiter.params.provider.MethodSource;
  * {@code mutants.txt} that specifies a check command. Under that command's workload and faults, real processes of the
  * mutated build must be found non-linearizable within {@value #MAX_ROUNDS} rounds.
  *
- * <p>Detection depends on timing and can take minutes on a busy machine. With {@code -Dkvctl.rounds=long}, only one
+ * <p>Detection depends on timing and can take minutes on a busy machine. With {@code -Dkvctl.tests=ci}, only one
  * mutant is therefore tested, a stale read, and the test deliberately creates the conditions that expose it. With
- * {@code -Dkvctl.rounds=full} all mutants are tested, and the same commands must find no violation in the unmodified
+ * {@code -Dkvctl.tests=soak} all mutants are tested, and the same commands must find no violation in the unmodified
  * product. {@link LinearizabilityCheckIT} covers the unmodified product in every build. {@code -Dkvctl.mutant=TEXT} selects the
  * mutants whose id or name contains that text.
  */
-@Tag("long")
 final class CheckerMutationIT {
     private static final String MUTANT_FILTER = System.getProperty("kvctl.mutant", "");
     private static final Path ROOT = Path.of("..");
@@ -49,7 +47,7 @@ final class CheckerMutationIT {
         return Mutant.loadAll().stream()
                 .filter(mutant -> !mutant.checkCommand().isEmpty())
                 .filter(mutant ->
-                        FULL || !MUTANT_FILTER.isEmpty() || mutant.name().equals(STALE_READ_MUTANT))
+                        IS_SOAK || !MUTANT_FILTER.isEmpty() || mutant.name().equals(STALE_READ_MUTANT))
                 .filter(mutant -> mutant.toString().contains(MUTANT_FILTER))
                 .toList();
     }
@@ -93,7 +91,7 @@ final class CheckerMutationIT {
             // Use a new cluster in each round, because the injected bug may leave data that stalls the cluster, and a
             // stalled cluster shows no linearizability violations.
             startCluster(jar, "round" + round);
-            result = FULL || !MUTANT_FILTER.isEmpty()
+            result = IS_SOAK || !MUTANT_FILTER.isEmpty()
                     // Start at seed 2, because the check finds fewer of the injected bugs with seed 1.
                     ? runMutantCheckCommand(mutant, 1 + round, report)
                     : runCheckAgainstDeposedLeader(report);
@@ -103,7 +101,7 @@ final class CheckerMutationIT {
         System.out.printf("planted %s: round %d, %d ms%n", mutant, round, ms);
         assertThat(result.err()).as("the operations that prove the violation").contains("\n  p");
         assertThat(Files.readString(report)).contains("not linearizable");
-        if (FULL) {
+        if (IS_SOAK) {
             stopCluster();
             startCluster(BuildArtifacts.COMMAND, "sound");
             assertThat(runMutantCheckCommand(mutant, 1, report).assertSuccess().out())

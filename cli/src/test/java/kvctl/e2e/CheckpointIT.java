@@ -22,7 +22,6 @@ import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.Survey;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -82,7 +81,6 @@ final class CheckpointIT {
         return kvctl.run("get", key).assertSuccess().out();
     }
 
-    @Tag("long")
     @Test
     void restoresLeadersFaultsNodeStatesAndAcknowledgedWrites() throws Exception {
         startCluster("n1: , n2: , n3: , n4: , n5: ", "g1: [n1, n2, n3, n4, n5]");
@@ -174,7 +172,6 @@ final class CheckpointIT {
                         .containsPattern("(?m)\\t%s\\t%s\\tleads\\t".formatted(node, group)));
     }
 
-    @Tag("long")
     @Test
     void restoresMembershipAndShardMapAndClientsFollow() throws Exception {
         startCluster("n1: , n2: , n3: ", "g1: [n1, n2, n3], g2: [n1, n2, n3]");

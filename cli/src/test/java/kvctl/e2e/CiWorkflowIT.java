@@ -8,12 +8,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the kvctl commands of the CI workflow as a runner does: in {@code bash -e}, without a terminal. */
-@Tag("long")
 final class CiWorkflowIT {
     private static final Path WORKFLOW = Path.of("..", ".github", "workflows", "test.yml");
 

@@ -24,7 +24,6 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.LocalNodes;
 import org.apiguardian.api.API;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.engine.JupiterTestEngine;
@@ -79,25 +78,21 @@ final class ClusterApiIT {
     }
 
     @Test
-    @Tag("long")
     void cutsHoldAcrossRestartsAndPauses() throws Exception {
         assertThat(runScenario(ClusterScenarios.DurableCuts.class)).endsWith("4 passed, 0 failed\n");
     }
 
     @Test
-    @Tag("long")
     void inMemoryClusterSurvivesRestartAndIsResetAfterDataLoss() throws Exception {
         assertThat(runScenario(ClusterScenarios.InMemory.class)).endsWith("3 passed, 0 failed\n");
     }
 
     @Test
-    @Tag("long")
     void extensionInInstanceFieldStartsOneClusterPerTest() throws Exception {
         assertThat(runScenario(ClusterScenarios.InstanceField.class)).endsWith("2 passed, 0 failed\n");
     }
 
     @Test
-    @Tag("long")
     void failedRepairFailsOnlyOneTest() throws Exception {
         assertThat(runScenario(ClusterScenarios.Unrepairable.class))
                 .contains("FAILED closesTheCluster(")

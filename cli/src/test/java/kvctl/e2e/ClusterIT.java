@@ -101,7 +101,6 @@ final class ClusterIT {
                 .startsWith("No cluster 'demo' is running here.\nhint: kvctl cluster up");
     }
 
-    @Tag("long")
     @Test
     void inMemoryDataSurvivesRollingRestartButNotFullShutdown() throws Exception {
         Path file = temp.resolve("memory.yaml");
@@ -301,7 +300,7 @@ final class ClusterIT {
         assertThat(nodeStates()).containsOnly(State.STOPPED);
     }
 
-    @Tag("smoke")
+    @Tag("short")
     @Test
     void nodeCrashIsReportedAndRemainingNodesKeepServing() throws Exception {
         KvctlRunner.RunningCommand launcher = startInForeground();

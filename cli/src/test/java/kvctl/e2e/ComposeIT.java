@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the unmodified Docker Compose example in {@code examples/docker} on a private {@link DockerEngine}. */
 @EnabledOnOs(OS.LINUX)
-@Tag("full")
+@Tag("soak")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class ComposeIT {
     private static final List<String> NODES = List.of("n1", "n2", "n3");

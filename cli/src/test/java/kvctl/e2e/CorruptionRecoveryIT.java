@@ -31,7 +31,7 @@ final class CorruptionRecoveryIT {
 
     private KvctlRunner kvctl;
 
-    @Tag("smoke")
+    @Tag("short")
     @Test
     void D5_D11_suggestedCommandRepairsCorruptNode() throws Exception {
         kvctl = SharedCluster.acquire();
@@ -69,7 +69,6 @@ final class CorruptionRecoveryIT {
         return command.group(1);
     }
 
-    @Tag("long")
     @Test
     void D19_recoversFromCorruptClusterFilesAndLossOfMostDisks() throws Exception {
         kvctl = new KvctlRunner(home);

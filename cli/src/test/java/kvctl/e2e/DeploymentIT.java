@@ -27,7 +27,6 @@ import kvctl.node.NodeMain;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -39,7 +38,6 @@ import org.junit.jupiter.api.io.TempDir;
  * an application writes. Each command comes from the manual or from the output of an earlier command. With
  * {@code -Dkvctl.old=FILE}, the nodes start with that executable, so that the upgrade is between two releases.
  */
-@Tag("long")
 @EnabledOnOs(OS.LINUX)
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class DeploymentIT {

@@ -1,7 +1,6 @@
 package kvctl.e2e;
 
-import static kvctl.Rounds.FULL;
-import static kvctl.Rounds.LONG;
+import static kvctl.TestSet.IS_SOAK;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -10,6 +9,7 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import kvctl.TestSet;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -38,11 +38,11 @@ final class ExamplesIT {
         kvctl.cleanUp();
     }
 
-    @Tag("smoke")
+    @Tag("short")
     @Test
     void wordCountAndTourScriptsSucceed() throws Exception {
         kvctl.startCluster("-f", copyTopologyWithFreePorts("three-nodes.yaml"));
-        if (LONG) { // Run the word count script only in long test runs, because it has 3,800 lines.
+        if (!TestSet.IS_SHORT) { // The word count script has 3,800 lines.
             kvctl.run("-f", EXAMPLES.resolve("wordcount.kv").toString()).assertSuccess();
             assertThat(kvctl.run("get", "word:cruel").assertSuccess().out()).isEqualTo("I");
         }
@@ -70,16 +70,15 @@ final class ExamplesIT {
      * Uses three groups of three nodes. The second and third group join under load, then the first group leaves and its
      * nodes stop.
      */
-    @Tag("long")
     @Test
     void scalingOutLosesNoKeyAndFailsNoRequest() throws Exception {
         kvctl.startCluster("-f", copyTopologyWithFreePorts("nine-nodes.yaml"));
-        String keys = FULL ? "50000" : "2000";
+        String keys = IS_SOAK ? "50000" : "2000";
         String script = Files.readString(EXAMPLES.resolve("scale-out.sh"));
         assertThat(script).contains("--clients 4 ");
         Files.writeString(
                 temp.resolve("scale-out.sh"),
-                FULL ? script : script.replace("--clients 4 ", "--clients 4 --rate 100 "));
+                IS_SOAK ? script : script.replace("--clients 4 ", "--clients 4 --rate 100 "));
         Files.writeString(
                 temp.resolve("scale-out.kv"),
                 Files.readString(EXAMPLES.resolve("scale-out.kv")).replace("50000", keys));

@@ -58,7 +58,6 @@ final class ExternalProgramsIT {
         kvctl.cleanUp();
     }
 
-    @Tag("long")
     @Test
     void startFailuresReportCauseAndDoNotBlockNextStart() throws Exception {
         assertThat(startExpectingFailure(FAULTY_PROGRAM + " buffered", "8s"))
@@ -300,7 +299,7 @@ final class ExternalProgramsIT {
     }
 
     @Test
-    @Tag("full")
+    @Tag("soak")
     @Tag("alone")
     void routesTenThousandMessagesPerSecondAtSubMillisecondLatency() throws Exception {
         String port = Integer.toString(kvctl.basePort());

@@ -14,7 +14,6 @@ import kvctl.text.ExitCode;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -47,7 +46,6 @@ final class ExternalTcpProgramsIT {
         kvctl.cleanUp();
     }
 
-    @Tag("long")
     @Test
     void checkerDetectsWriteLostInRedisFailover() throws Exception {
         String example = Files.readString(EXAMPLES.resolve("redis.yaml")).replace("7921", "" + kvctl.basePort());

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import kvctl.Rounds;
+import kvctl.TestSet;
 import kvctl.cli.command.script.FaultScript;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -53,7 +53,7 @@ final class FaultScriptsIT {
                 .isEmpty();
     }
 
-    @Tag("smoke")
+    @Tag("short")
     @Test
     void C8_clockJumpsAndDriftCauseNoLostWritesOrStaleReads() throws Exception {
         scriptSucceedsAndHealsItsFaults(FaultScript.forFileName("clocks.kv"));
@@ -81,6 +81,6 @@ final class FaultScriptsIT {
     }
 
     static Stream<FaultScript> scripts() throws IOException {
-        return FaultScript.listAll().stream().filter(script -> Rounds.LONG || script.runsOnRealProcessesInEveryBuild());
+        return FaultScript.listAll().stream().filter(script -> TestSet.IS_SOAK || script.runsOnRealProcessesInCi());
     }
 }

@@ -1,7 +1,7 @@
 package kvctl.e2e;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static kvctl.Rounds.FULL;
+import static kvctl.TestSet.IS_SOAK;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * are paused. Each writer appends 1, 2, 3, ... to its own key. At the end, each key must contain every acknowledged
  * number in order, and no number twice. The test prints the longest time without an acknowledged write.
  *
- * <p>Only a few rounds run by default. {@code -Dkvctl.rounds=full} kills a leader 20 times, kills all nodes 5 times and
+ * <p>Only a few rounds run by default. {@code -Dkvctl.tests=soak} kills a leader 20 times, kills all nodes 5 times and
  * pauses a leader 10 times.
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
@@ -79,41 +79,41 @@ final class FaultsUnderLoadIT {
         client.close();
     }
 
-    @Tag("smoke")
+    @Tag("short")
     @Test
     void killingLeadersLosesNoAcknowledgedWrite() throws Exception {
-        for (int round = 0; round < (FULL ? 20 : 2); round++) {
+        for (int round = 0; round < (IS_SOAK ? 20 : 2); round++) {
             String leader = awaitLeader(round % 2 == 0 ? "g1" : "g2");
             kvctl.run("kill", leader).assertSuccess();
             awaitMoreAcknowledgedWrites();
             kvctl.run("start", leader).assertSuccess();
             awaitHealthy();
         }
-        stopWritersAndVerify("kill -9 of the leader", FULL ? 20 : 2);
+        stopWritersAndVerify("kill -9 of the leader", IS_SOAK ? 20 : 2);
     }
 
-    @Tag("smoke")
+    @Tag("short")
     @Test
     void killingAllNodesLosesNoAcknowledgedWrite() throws Exception {
-        for (int round = 0; round < (FULL ? 5 : 1); round++) {
+        for (int round = 0; round < (IS_SOAK ? 5 : 1); round++) {
             kvctl.run("kill", "all").assertSuccess();
             kvctl.run("start", "all").assertSuccess();
             awaitHealthy();
             awaitMoreAcknowledgedWrites();
         }
-        stopWritersAndVerify("kill -9 of all nodes", FULL ? 5 : 1);
+        stopWritersAndVerify("kill -9 of all nodes", IS_SOAK ? 5 : 1);
     }
 
     @Test
     void pausingLeadersLosesNoAcknowledgedWrite() throws Exception {
-        for (int round = 0; round < (FULL ? 10 : 1); round++) {
+        for (int round = 0; round < (IS_SOAK ? 10 : 1); round++) {
             String leader = awaitLeader(round % 2 == 0 ? "g1" : "g2");
             kvctl.run("pause", leader).assertSuccess();
             awaitMoreAcknowledgedWrites();
             kvctl.run("resume", leader).assertSuccess();
             awaitHealthy();
         }
-        stopWritersAndVerify("SIGSTOP of the leader", FULL ? 10 : 1);
+        stopWritersAndVerify("SIGSTOP of the leader", IS_SOAK ? 10 : 1);
     }
 
     /** Waits until every writer has had three more writes acknowledged. */

@@ -8,7 +8,6 @@ import java.util.List;
 import kvctl.cli.BuildArtifacts;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
@@ -19,7 +18,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Runs the same jobs under {@code flock(1)} and under {@code kvctl lock}, and compares what the job and its caller see.
  * {@code -Dkvctl.compared=PATH} compares another kvctl executable.
  */
-@Tag("long")
 @EnabledOnOs(OS.LINUX)
 final class FlockComparisonIT {
     /**

@@ -11,14 +11,12 @@ import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Applies a sequence of topology files to a real cluster, which must then have the replicas of a new one. */
-@Tag("long")
 final class GeneratedTopologyChangeIT {
     @TempDir
     private Path home;

@@ -13,7 +13,6 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -64,7 +63,6 @@ final class InterruptedMembershipChangeIT {
         return kvctl.withHomeAndEnvironment("elsewhere", List.of(), environment).run(args);
     }
 
-    @Tag("long")
     @Test
     void removalKeepsConcurrentlyAddedNodeAndNamesNodeItWaitsFor() throws Exception {
         kvctl = new KvctlRunner(home);

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
  * them against the "restricted" Pod Security Standard. No pod runs. The test needs {@code etcd}, {@code kube-apiserver}
  * and {@code kubectl}, which conda-forge has as etcd, kubernetes-server and kubernetes-client.
  */
-@Tag("full")
+@Tag("soak")
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 final class KubernetesManifestsIT {
     /** The second export adds a node and raises the heap, so it also shows that no immutable field changes. */

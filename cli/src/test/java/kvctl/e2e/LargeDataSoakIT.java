@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Soak test of a default cluster that holds five times as much data as a node has heap. It needs about 12 GB of disk space. */
-@Tag("full")
+@Tag("soak")
 @Tag("alone")
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
 final class LargeDataSoakIT {

@@ -1,6 +1,5 @@
 package kvctl.e2e;
 
-import static kvctl.Rounds.LONG;
 import static kvctl.e2e.BrowserPage.buttonLookupScript;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -11,7 +10,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import kvctl.Chromium;
@@ -137,7 +135,6 @@ final class LectureIT {
         return selected != null
                 ? List.of(selected.split(","))
                 : Lesson.loadStandardLessons().stream()
-                        .filter(lesson -> LONG || Set.of("commit", "join").contains(lesson.name()))
                         .map(Lesson::name)
                         .filter(name ->
                                 !name.equals("figure-8")) // It needs five nodes; see RaftPictureIT and LessonIT.
@@ -162,7 +159,6 @@ final class LectureIT {
     }
 
     /** Odd steps are restored with the button, and even ones by continuing. */
-    @Tag("long")
     @ParameterizedTest
     @ValueSource(strings = {"move", "handover"})
     void lessonSurvivesKillMendAndBackAtEveryStep(String name) throws Exception {
@@ -197,7 +193,6 @@ final class LectureIT {
     }
 
     /** Kills a leader after each step and continues at once. The next question must have its own picture again. */
-    @Tag("long")
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -263,7 +258,6 @@ final class LectureIT {
         page.awaitExpressionValue(ShardingPictureIT.COMMITTED_FREEZE_ENTRIES + " >= 3", "true");
     }
 
-    @Tag("long")
     @Test
     void shardingLectureCompletesInTerminal() throws Exception {
         assertThat(kvctl.run("lesson", "sharding", "--auto")

@@ -1,7 +1,6 @@
 package kvctl.e2e;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static kvctl.Rounds.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -57,7 +56,7 @@ final class LessonIT {
         SharedCluster.release();
     }
 
-    @Tag("smoke")
+    @Tag("short")
     @Test
     void wrongAnswerIsCorrectedAndUserCanQuitLesson(@TempDir Path home) throws Exception {
         // Slowing the clocks and pausing the leader leaves the group without a leader for several seconds.
@@ -137,7 +136,7 @@ final class LessonIT {
     }
 
     /**
-     * Ordinary builds run only three lessons on real processes in this test. {@code -Dkvctl.rounds=long} runs all
+     * Ordinary builds run only three lessons on real processes in this test. {@code -Dkvctl.tests=ci} runs all
      * lessons that work on any cluster, adding those that {@code ReplayableSimulationTest} runs in virtual time, those
      * that other tests in this class use, and the lesson "behind", which makes 13,000 writes.
      */
@@ -148,9 +147,9 @@ final class LessonIT {
         }
         String rowsBefore = kvctl.run("scan").assertSuccess().out();
         kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").assertSuccess();
-        List<String> lessons = new ArrayList<>(LONG ? readLessonNames(LECTURE) : List.of("two-nodes", "lock"));
+        List<String> lessons = new ArrayList<>(readLessonNames(LECTURE));
         lessons.remove("figure-8"); // It needs five nodes.
-        lessons.addAll(LONG ? List.of("locate", "move", "handover", "hot-key") : List.of("move"));
+        lessons.addAll(List.of("locate", "move", "handover", "hot-key"));
         for (String lesson : lessons) {
             assertThat(kvctl.run("lesson", lesson, "--auto").assertSuccess().out())
                     .doesNotContainPattern(UNRESOLVED_PLACEHOLDER)
@@ -218,7 +217,6 @@ final class LessonIT {
         return ui.awaitExit().err();
     }
 
-    @Tag("long")
     @Test
     void authorEditsFileAndStartsOverOnTemporaryCluster(@TempDir Path temp) throws Exception {
         String text = "== mine: Mine\nDraft\n$ kill {one}\n\nText\n$ delay {leader}-{two} fast\n";
@@ -240,7 +238,6 @@ final class LessonIT {
         }
     }
 
-    @Tag("long")
     @Test
     void lectureCompletesInSlowMotionDespiteLeftoverFaults(@TempDir Path temp) throws Exception {
         KvctlRunner teacher = new KvctlRunner(temp.resolve("home"));

@@ -32,7 +32,7 @@ final class LinearizabilityCheckIT {
         kvctl.cleanUp();
     }
 
-    @Tag("smoke")
+    @Tag("short")
     @Test
     void E12_clusterStaysLinearizableUnderContinuousFaults() throws Exception {
         Path history = temp.resolve("history.jsonl");

@@ -19,7 +19,6 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -42,7 +41,6 @@ final class MembershipIT {
         kvctl.cleanUp();
     }
 
-    @Tag("long")
     @Test
     void clusterGrowsOntoOtherAddressesAndZonesByThePrintedCommands() throws Exception {
         Path file = Files.writeString(
@@ -73,7 +71,6 @@ final class MembershipIT {
                 .contains("n5 has no zone");
     }
 
-    @Tag("long")
     @Test
     void M5_D11_noWriteIsLostOrRejectedWhileAllNodesAreReplaced() throws Exception {
         kvctl.startCluster();

@@ -1,7 +1,7 @@
 package kvctl.e2e;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static kvctl.Rounds.FULL;
+import static kvctl.TestSet.IS_SOAK;
 import static kvctl.e2e.ShardedTestCluster.awaitCondition;
 
 import java.nio.file.Path;
@@ -44,7 +44,7 @@ final class MigrationFaultsIT {
     private static final int SHARD_COUNT = 8;
     private static final int LARGE_SHARD = 0;
     private static final int SMALL_SHARD = 1;
-    private static final int NODE_COUNT = FULL ? 9 : 3;
+    private static final int NODE_COUNT = IS_SOAK ? 9 : 3;
     private static final int[] CONTROLLER_NODES = {1, 2, 3};
     private static final List<String> GROUPS = List.of("g1", "g2");
     private static final int VALUE_COUNT = 64;
@@ -91,16 +91,16 @@ final class MigrationFaultsIT {
     }
 
     /**
-     * Returns the test cases. With {@code -Dkvctl.rounds=full}, these are all combinations of a migration step and the
+     * Returns the test cases. With {@code -Dkvctl.tests=soak}, these are all combinations of a migration step and the
      * group whose leader is killed. Other builds kill each group's leader once, while rows are being copied.
      * {@code MigrationLeaderFailureTest} covers all combinations in the simulator.
      */
     static List<Arguments> cases() {
         List<Arguments> all = new ArrayList<>();
-        for (int round = 0; round < (FULL ? 5 : 1); round++) {
+        for (int round = 0; round < (IS_SOAK ? 5 : 1); round++) {
             for (MigrationStep step : MigrationStep.values()) {
                 for (VictimGroup victim : VictimGroup.values()) {
-                    if (FULL
+                    if (IS_SOAK
                             || step
                                     == (victim == VictimGroup.SOURCE
                                             ? MigrationStep.COPYING_BEGUN
@@ -123,7 +123,7 @@ final class MigrationFaultsIT {
                   g2: %s
                 node: {heap: 64m}
                 """.formatted(
-                        FULL ? "[n4, n5, n6]" : "[n1, n2, n3]", FULL ? "[n7, n8, n9]" : "[n1, n2, n3]"));
+                        IS_SOAK ? "[n4, n5, n6]" : "[n1, n2, n3]", IS_SOAK ? "[n7, n8, n9]" : "[n1, n2, n3]"));
         byte[] value = new byte[VALUE_BYTES];
         new Random(1).nextBytes(value);
         List<CompletableFuture<?>> puts = new ArrayList<>();

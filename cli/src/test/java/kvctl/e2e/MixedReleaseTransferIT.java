@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * build, with a round trip that makes chunks grow. That release is built from the Git history unless
  * {@code -Dkvctl.previous=FILE} gives the path of its executable.
  */
-@Tag("full")
+@Tag("soak")
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
 final class MixedReleaseTransferIT {
     private static final String OLD_COMMIT = "6df877c9";

@@ -117,7 +117,6 @@ final class MultiHostIT {
         }
     }
 
-    @Tag("long")
     @Test
     void disconnectedLeaderIsReplacedAndStopsServing() throws Exception {
         startAllNodes();
@@ -151,7 +150,7 @@ final class MultiHostIT {
     }
 
     @Test
-    @Tag("full")
+    @Tag("soak")
     void clusterRunsTourScriptAndSurvivesLinkFailuresAndAddressChange() throws Exception {
         enableTlsAndTokens();
         startAllNodes();
@@ -179,7 +178,7 @@ final class MultiHostIT {
      * down.
      */
     @Test
-    @Tag("full")
+    @Tag("soak")
     void nodeRejoinsQuicklyAfterLongPartition() throws Exception {
         startAllNodes();
         hosts.disconnect(1);

@@ -88,7 +88,7 @@ final class NodeFootprintIT {
      * Measures CPU time, which unlike throughput stays about the same on a busy machine. The limit allows for a slow
      * machine.
      */
-    @Tag("full")
+    @Tag("soak")
     @Test
     void putUsesLittleCpuTimeOnNodes() throws Exception {
         KvctlRunner kvctl = new KvctlRunner(temp);

@@ -44,7 +44,7 @@ import org.junit.jupiter.api.io.TempDir;
  * release at commit {@value #OLD_COMMIT}. That release is built from the Git history unless {@code -Dkvctl.old=FILE}
  * gives the path of its executable.
  */
-@Tag("full")
+@Tag("soak")
 @Timeout(value = 60, unit = TimeUnit.MINUTES)
 final class OperationsGuideIT {
     static final String GUIDE_PATH = "cli/docs/operations.md";

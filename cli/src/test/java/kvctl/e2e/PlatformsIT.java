@@ -21,7 +21,6 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs tests with the code for other operating systems: that for macOS on Linux itself, and that for Windows under Wine. */
-@Tag("long")
 @Tag("alone")
 @EnabledOnOs(OS.LINUX)
 final class PlatformsIT {

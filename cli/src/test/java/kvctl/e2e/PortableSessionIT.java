@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs the README's session and the commands that manage processes. It needs only a JDK, so that it runs on every system.
  * {@link PlatformsIT} runs it under Wine and in the POSIX mode.
  */
-@Tag("full")
+@Tag("soak")
 final class PortableSessionIT {
     private static final String JAVA =
             Path.of(System.getProperty("java.home"), "bin", "java").toString();

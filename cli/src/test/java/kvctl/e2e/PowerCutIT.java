@@ -1,6 +1,6 @@
 package kvctl.e2e;
 
-import static kvctl.Rounds.FULL;
+import static kvctl.TestSet.IS_SOAK;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -20,7 +20,6 @@ import kvctl.client.KvException;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -30,14 +29,13 @@ import org.junit.jupiter.api.io.TempDir;
  * system, which is shut down abruptly so that all unsynced data is lost. Afterwards every node must start with its
  * persistent state intact, and every acknowledged write must be present.
  *
- * <p>Mounting the file system requires root. {@code -Dkvctl.rounds=long} simulates one power failure, and
- * {@code -Dkvctl.rounds=full} simulates ten with longer workloads.
+ * <p>Mounting the file system requires root. {@code -Dkvctl.tests=ci} simulates one power failure, and
+ * {@code -Dkvctl.tests=soak} simulates ten with longer workloads.
  */
-@Tag("long")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class PowerCutIT {
-    private static final int ROUNDS = FULL ? 10 : 1;
-    private static final Duration LOAD_DURATION = Duration.ofSeconds(FULL ? 40 : 3);
+    private static final int ROUNDS = IS_SOAK ? 10 : 1;
+    private static final Duration LOAD_DURATION = Duration.ofSeconds(IS_SOAK ? 40 : 3);
     private static final int WRITER_COUNT = 32;
     private static final int KEYS_PER_WRITER = 300;
 

@@ -7,7 +7,6 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.view.Survey;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -66,7 +65,6 @@ final class ProgramExamplesIT {
                 report);
     }
 
-    @Tag("long")
     @Test
     void correctRaftExampleIsLinearizableAndKeepsItsData() throws Exception {
         startCluster("raft.py", "", 5);
@@ -96,7 +94,6 @@ final class ProgramExamplesIT {
                 .isEmpty();
     }
 
-    @Tag("long")
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',

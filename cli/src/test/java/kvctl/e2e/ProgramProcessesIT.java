@@ -15,7 +15,6 @@ import kvctl.cluster.local.ProcessRef.Life;
 import kvctl.cluster.view.Poll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -73,7 +72,6 @@ final class ProgramProcessesIT {
         assertThat(startedProcesses).allMatch(process -> process.life() == Life.GONE);
     }
 
-    @Tag("long")
     @Test
     void clusterCommandsReachAllProcessesOfOneNode() throws Exception {
         kvctl.startCluster("--program", program, "--nodes", "2");

@@ -7,7 +7,6 @@ import java.nio.file.Path;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -72,7 +71,6 @@ final class ProgramVerdictsIT {
                 .toArray(String[]::new));
     }
 
-    @Tag("long")
     @Test
     void staleReadIsFoundInProgramWithSlowElectionsAndNoStateReports() throws Exception {
         Path program = Files.writeString(temp.resolve("slow.py"), SLOW_SILENT_RAFT);

@@ -47,7 +47,6 @@ final class RaftPictureIT {
         }
     }
 
-    @Tag("long")
     @Tag("alone")
     @Test
     void figure8StopsWithUncommittedMajorityAndShowsBothEndings() throws IOException {
@@ -122,7 +121,6 @@ final class RaftPictureIT {
         awaitCount(".arrow", "", 1);
     }
 
-    @Tag("long")
     @Test
     void candidatesHaveTheirOwnShape() throws IOException {
         begin("", "split-vote");
@@ -131,7 +129,6 @@ final class RaftPictureIT {
         awaitCount(".figure:has(.square:not([d=\"\"]))", "candidate", 2);
     }
 
-    @Tag("long")
     @Test
     void locateDrawsAllOfItsKeys() throws IOException {
         begin("sharding&", "locate");

@@ -12,12 +12,10 @@ import java.util.Set;
 import java.util.stream.Stream;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.local.ClusterDir;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs every command that changes something with the read token, as a user on another machine would. */
-@Tag("long")
 final class ReadTokenIT {
     private static final String REFUSED = """
             put k 2; append k 2; delete k; cas k 1 2; incr k; ttl k 1m; persist k; txn put k 2

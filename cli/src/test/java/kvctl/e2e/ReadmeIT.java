@@ -1,8 +1,7 @@
 package kvctl.e2e;
 
 import static java.util.Map.entry;
-import static kvctl.Rounds.FULL;
-import static kvctl.Rounds.LONG;
+import static kvctl.TestSet.IS_SOAK;
 import static kvctl.cli.BuildArtifacts.COMMAND;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -29,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests the documentation by pasting its commands into bash and zsh on a terminal, and into the REPL, as a new user
  * with an empty home directory would.
  *
- * <p>With {@code -Dkvctl.rounds=full}, all three run every page. Because that is slow, long rounds run each block in
+ * <p>With {@code -Dkvctl.tests=soak}, all three run every page. Because that is slow, long rounds run each block in
  * only one shell, alternating between the two, and other builds do so only for the first page. Both shells and the REPL
  * always parse every block.
  */
@@ -56,7 +55,7 @@ final class ReadmeIT {
 
     /**
      * Prefixes of slow documented command lines, each mapped to the other tests that cover it. Except with
-     * {@code -Dkvctl.rounds=full}, this test only parses these commands.
+     * {@code -Dkvctl.tests=soak}, this test only parses these commands.
      */
     private static final Map<String, String> SLOW_COMMANDS = Map.of(
             "kvctl -f examples/faults/isolate-leader.kv", "SimulatedScriptsTest, and FaultScriptsIT in long rounds",
@@ -129,8 +128,8 @@ final class ReadmeIT {
                 shells.add(new InteractiveShell(name, directory, shellEnvironment()));
             }
             int next = 0;
-            for (MarkdownPage page : LONG ? runnablePages() : runnablePages().subList(0, 1)) {
-                if (FULL) {
+            for (MarkdownPage page : runnablePages()) {
+                if (IS_SOAK) {
                     for (InteractiveShell shell : shells) {
                         prepareCluster(page);
                         page.commandBlocks().forEach(block -> pasteBlockAndCheckOutput(block, shell));
@@ -152,7 +151,7 @@ final class ReadmeIT {
     private void pasteBlockAndCheckOutput(MarkdownPage.CommandBlock block, InteractiveShell shell) {
         List<String> lines = adaptCommandsForTest(block.lines()).stream()
                 .filter(line ->
-                        FULL || SLOW_COMMANDS.keySet().stream().noneMatch(start -> startsWithTokens(line, start)))
+                        IS_SOAK || SLOW_COMMANDS.keySet().stream().noneMatch(start -> startsWithTokens(line, start)))
                 .toList();
         if (!lines.isEmpty()) {
             String output = shell.paste(String.join("\n", lines));
@@ -210,7 +209,7 @@ final class ReadmeIT {
     void replAcceptsEveryDocumentedCommand() throws Exception {
         Path directory = createWorkingDir("prompt");
         String run = "cd %s; PATH=%s:$PATH; kvctl -f page.kv ".formatted(directory, COMMAND.getParent());
-        if (FULL) {
+        if (IS_SOAK) {
             for (MarkdownPage page : runnablePages()) {
                 prepareCluster(page);
                 Files.writeString(directory.resolve("page.kv"), toReplScript(page));

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Generates the screenshots for the manual from real clusters. */
-@Tag("full")
+@Tag("soak")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class ReadmeScreenshotsIT {
     private static final Path SCREENSHOT_FILE = Path.of("../examples/page.webp");

@@ -12,12 +12,10 @@ import kvctl.cli.SimulatedShell;
 import kvctl.cli.core.syntax.Tokenizer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that the commands that need real processes keep the fields of their {@code -o json} output. */
-@Tag("long")
 final class ReleasedJsonIT {
     /**
      * The command that starts the cluster. It restricts the JIT to C1, because the nodes exit before C2 would pay off.

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs a session in the REPL. Unlike {@code ReplIT}, it checks the text that the REPL prints, and not the screen. */
-@Tag("smoke")
+@Tag("short")
 final class ReplSessionIT {
     private KvctlRunner kvctl;
     private PseudoTerminal terminal;

@@ -8,7 +8,6 @@ import kvctl.Chromium;
 import kvctl.cli.BuildArtifacts;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -57,7 +56,6 @@ final class ShardingPictureIT {
         }
     }
 
-    @Tag("long")
     @Test
     void questionAboutValueShowsValueInItsShard() {
         begin("redirect");
@@ -65,7 +63,6 @@ final class ShardingPictureIT {
         awaitFigureText("lesson=Agra");
     }
 
-    @Tag("long")
     @Test
     void labelsOfComingKillsDoNotOverlapAndEarlierRequestsStay() {
         begin("controller-down");
@@ -75,7 +72,6 @@ final class ShardingPictureIT {
         awaitFigureText("get lesson → Agra");
     }
 
-    @Tag("long")
     @Test
     void phasesAreShownBeforeMigrationStarts() {
         begin("move");
@@ -83,7 +79,6 @@ final class ShardingPictureIT {
         page.awaitExpressionValue("document.querySelector('#figure .phase.planned')?.textContent", "catch up");
     }
 
-    @Tag("long")
     @Test
     void questionAboutHashTagShowsShardOfTag() {
         begin("locate");
@@ -91,7 +86,6 @@ final class ShardingPictureIT {
         page.awaitExpressionValue("document.querySelector('#shards .path').innerText.includes('in shard')", "true");
     }
 
-    @Tag("long")
     @Test
     void ringHasLegendForMovedKeys() {
         begin("join");

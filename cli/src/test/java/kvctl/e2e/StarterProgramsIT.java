@@ -7,12 +7,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import javax.tools.ToolProvider;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Grades the starter programs in {@code examples/programs}, which use the protocol correctly but replicate nothing. */
-@Tag("long")
 final class StarterProgramsIT {
     private static final Path EXAMPLES = Path.of("../examples/programs").toAbsolutePath();
     private static final Path JAVA = Path.of(System.getProperty("java.home"), "bin", "java");

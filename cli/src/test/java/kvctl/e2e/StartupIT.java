@@ -13,7 +13,6 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -39,7 +38,6 @@ final class StartupIT {
                 home.resolve("t.yaml"), "cluster: demo\nbase_port: " + kvctl.basePort() + "\n" + settings + "\n");
     }
 
-    @Tag("long")
     @Test
     void isolatedNodeStartsAndLostGroupDoesNotBlockOtherGroups() throws Exception {
         Path file = writeTopology("nodes: { a: , b: , c: , d: }\ncontroller: [c]\ngroups: { g1: [a, b], g2: [c, d] }");

@@ -10,7 +10,6 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -123,7 +122,6 @@ final class VerifyIT {
         assertThat(captureClusterState()).isEqualTo(initialState);
     }
 
-    @Tag("long")
     @Test
     void closedOutputPipeStopsRunAndHealsFaults(@TempDir Path temp) throws Exception {
         Path script = temp.resolve("head.sh");

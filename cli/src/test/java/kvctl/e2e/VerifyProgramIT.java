@@ -97,7 +97,6 @@ final class VerifyProgramIT {
         return "python3 primary.py";
     }
 
-    @Tag("long")
     @ParameterizedTest
     @CsvSource({
         "none, Operations Concurrent Restart Unreliable Snapshot",
@@ -113,7 +112,6 @@ final class VerifyProgramIT {
         assertThat(temp.resolve("verify-failures")).doesNotExist();
     }
 
-    @Tag("long")
     @ParameterizedTest
     @CsvSource({
         "commits-earlier-terms, Figure8",
@@ -140,7 +138,6 @@ final class VerifyProgramIT {
                 .contains("Startup\tprogram\tpass", scenario + "\tprogram\tfail");
     }
 
-    @Tag("long")
     @Tag("alone")
     @Test
     void searchPassesACorrectProgram() throws Exception {
@@ -151,7 +148,6 @@ final class VerifyProgramIT {
                 .isPositive();
     }
 
-    @Tag("long")
     @Tag("alone")
     @ParameterizedTest
     @ValueSource(strings = {"acknowledges-its-whole-log", "counts-old-acknowledgements+rpc"})
@@ -166,7 +162,6 @@ final class VerifyProgramIT {
         kvctl.run("check", search.path("evidence").asText() + "/history.json").assertExitCode(11);
     }
 
-    @Tag("long")
     @Test
     void scenarioThatDoesNotReachItsSituationDoesNotPass() throws Exception {
         KvctlRunner.CommandResult result = grade(
@@ -177,7 +172,6 @@ final class VerifyProgramIT {
         assertThat(row(result, "Snapshot").path("reason").asText()).contains("the leader sent no snapshot");
     }
 
-    @Tag("long")
     @Test
     void hangIsReportedOnceWithTheException() throws Exception {
         KvctlRunner.CommandResult result = grade(
@@ -206,7 +200,6 @@ final class VerifyProgramIT {
                 .contains("sending a reply");
     }
 
-    @Tag("long")
     @Test
     void unreplicatedStoreFailsAndConcurrentRunsKeepTheirOwnEvidence() throws Exception {
         String program = writeUnreplicatedStore("");
@@ -232,7 +225,6 @@ final class VerifyProgramIT {
         assertThat(row(result, "Search").path("reason").asText()).isEqualTo("the time limit was reached");
     }
 
-    @Tag("long")
     @Test
     void namedMessageTypesMustMatchTheProgram() throws Exception {
         String arguments = "StaleCandidate --patience 0.3 --message-types vote=vote-reply,append=append,";
@@ -244,7 +236,6 @@ final class VerifyProgramIT {
         assertThat(row(misnamed, "StaleCandidate").path("reason").asText()).contains("--message-types");
     }
 
-    @Tag("long")
     @Test
     void violationInStartupDoesNotSkipOtherScenarios() throws Exception {
         String program = shellQuote(EXAMPLES.resolve("mistakes.py").toString()) + " 1 {data}";

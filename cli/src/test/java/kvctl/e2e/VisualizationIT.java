@@ -299,7 +299,7 @@ final class VisualizationIT {
      * Whenever the web UI shows the same node states before a {@code status} call and for a second after it, the output
      * of {@code status} must match them.
      */
-    @Tag("full")
+    @Tag("soak")
     @Tag("alone")
     @Test
     void webUiMatchesStatusUnderKillsPausesAndPartitions() throws Exception {

@@ -22,7 +22,6 @@ import org.junit.jupiter.api.io.TempDir;
  * Swarm test of real node processes under generated loads. Each seed picks a subset of features and extreme parameters
  * ({@link ScenarioGenerator}), and every seed checks the same properties ({@link Property}).
  */
-@Tag("long")
 @Tag("alone")
 @Tag("swarm")
 @Timeout(value = 6, unit = TimeUnit.HOURS)

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32;
-import kvctl.Rounds;
+import kvctl.TestSet;
 import kvctl.cli.BuildArtifacts;
 import kvctl.protocol.BuildInfo;
 
@@ -32,7 +32,7 @@ record SwarmOptions(
     static SwarmOptions fromSystemProperties() {
         String executable = System.getProperty(EXECUTABLE);
         return new SwarmOptions(
-                parseSeeds(System.getProperty(SEEDS, (Rounds.FULL ? "1..60," : "1..3,") + COMMIT)),
+                parseSeeds(System.getProperty(SEEDS, (TestSet.IS_SOAK ? "1..60," : "1..3,") + COMMIT)),
                 executable == null
                         ? BuildArtifacts.COMMAND
                         : Path.of(executable).toAbsolutePath(),
@@ -66,7 +66,7 @@ record SwarmOptions(
     }
 
     String repeatCommand(long seed) {
-        return "mvn verify -pl cli -am -Dkvctl.rounds=long -Dtest=none -Dsurefire.failIfNoSpecifiedTests=false"
+        return "mvn verify -pl cli -am -Dkvctl.tests=ci -Dtest=none -Dsurefire.failIfNoSpecifiedTests=false"
                 + " -Dit.test=SwarmIT -Dfailsafe.failIfNoSpecifiedTests=false -D" + SEEDS + "=" + seed
                 + (hasOtherExecutable ? " -D" + EXECUTABLE + "=" + executable : "");
     }

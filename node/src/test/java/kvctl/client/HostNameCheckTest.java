@@ -38,7 +38,7 @@ class HostNameCheckTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void checkAgreesWithTheJdk(@TempDir Path certs) throws Exception {
         Map<String, List<String>> hosts = Map.of("n1", List.of("db.test", "::1"), "n2", List.of("10.0.0.2"));
         new CertificateGenerator(certs, LocalDateTime.now().minusMinutes(5), 5).createMissingCertificates(hosts);

@@ -62,7 +62,7 @@ import redis.clients.jedis.SslOptions;
  * with a one-line reason.
  */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class AuthenticationTest {
     private static final List<String> LOCAL_HOSTS = List.of("127.0.0.1", "localhost");
 

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that nothing that a client keeps from one cluster is applied to another with the same name and addresses. */
-@Tag("slow")
+@Tag("ci")
 final class ClusterLifetimeTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

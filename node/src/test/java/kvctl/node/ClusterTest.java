@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  * restored to full health before each test.
  */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class ClusterTest {
     private static final long REQUEST_TIMEOUT_MS = 20_000;
 

@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that a node's memory use stays bounded under a flood of connections, and that other clients are still served.
  */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class ConnectionFloodTest {
     private static final int CONNECTIONS = 4 * OpenFileBudget.MAX_UNAUTHENTICATED;
 

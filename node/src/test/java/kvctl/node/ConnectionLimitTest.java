@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how a node treats its clients at its limits on connections, which a low limit on open files makes small. */
 @Timeout(120)
-@Tag("slow")
+@Tag("ci")
 class ConnectionLimitTest {
     private static final OpenFileBudget FILES = new OpenFileBudget(200);
     private static final String OPEN_FILES_MESSAGE = "n1 has reached its limit of 67 connections, because it may open"

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests read consistency levels and write acknowledgement modes against real nodes, using the native protocol. */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class ConsistencyTest {
     private static final String GROUPS = "{ g1: [n1, n2, n3] }";
     private static final Freshness LOCAL_LINEARIZABLE = new Freshness(Level.LINEARIZABLE, true, 0, 0);

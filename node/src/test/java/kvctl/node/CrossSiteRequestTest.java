@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests the protection against cross-site requests (CSRF) by loading another site's page in a real browser on the
  * machine that runs the cluster.
  */
-@Tag("slow")
+@Tag("ci")
 final class CrossSiteRequestTest {
     /**
      * A page that uses every available mechanism to send a cross-site request. The format argument is the node's

@@ -1,6 +1,6 @@
 package kvctl.node;
 
-import static kvctl.Rounds.FULL;
+import static kvctl.TestSet.IS_SOAK;
 import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -37,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
  * corrupt file and the command that repairs it (HAZARDS D4, D5, D11).
  */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class DamagedFilesTest {
     private static final Freshness LOCAL_LINEARIZABLE = new Freshness(Freshness.Level.LINEARIZABLE, true, 0, 0);
     private static final int VALUE_BYTES = 600_000;
@@ -130,7 +130,7 @@ class DamagedFilesTest {
         List<String> failures = new ArrayList<>();
         for (int i = 0; i < files.size(); i++) {
             for (CorruptionType corruption : CorruptionType.values()) {
-                if (FULL || corruption.ordinal() % 3 == i % 3) {
+                if (IS_SOAK || corruption.ordinal() % 3 == i % 3) {
                     Path copy = directory.resolve("copy-" + i + corruption);
                     new ProcessBuilder("cp", "-a", data.toString(), copy.toString())
                             .start()
@@ -226,7 +226,7 @@ class DamagedFilesTest {
         return e.getMessage().contains(file) && e.getMessage().matches(".*'kvctl (cluster repair|node replace) n3'.*");
     }
 
-    @Tag("long")
+    @Tag("ci")
     @Test
     void D5_D11_suggestedRepairRestoresCorruptNodeInLiveCluster() throws Exception {
         Path env = data.resolve("env");

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that real nodes replace connections whose traffic is dropped silently, while new connections work. */
 @Timeout(300)
-@Tag("slow")
+@Tag("ci")
 class DeadConnectionTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final String SETTINGS = "{ heartbeat: 50ms, election: 500ms }";

@@ -37,7 +37,7 @@ class GatewayForwardingTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void A1_smallRequestOvertakesALargeOneThatWaitsForMemoryAtTheLeader(@TempDir Path directory) throws Exception {
         String settings = TestCluster.STABLE_LEADER_SETTINGS + "\nanswer_within: 60s";
         List<RawClient> stalled = new ArrayList<>();

@@ -40,7 +40,7 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
  * Tests timeouts of HTTP and RESP requests, mostly while a group has no quorum. Clients connect to n1 unless a test
  * chooses another node.
  */
-@Tag("slow")
+@Tag("ci")
 final class GatewayTimeoutTest {
     private static final int CLIENT_TIMEOUT_MS = 700;
 

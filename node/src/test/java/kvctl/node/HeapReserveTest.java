@@ -55,8 +55,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * so the shares for peers stay empty, and the Raft logs stay below half of theirs.
  */
 @Timeout(600)
-@Tag("full")
-@Tag("slow")
+@Tag("soak")
 class HeapReserveTest {
     private static final long RESERVE_BYTES = 28 << 20;
     private static final int ROW_BYTES = 2 << 10;

@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
  * keeps serving other clients (HAZARDS A6).
  */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class HostileClientTest {
     /**
      * The node's timeout for stalled clients. It is short enough for a test, but long enough for a client that a busy

@@ -30,7 +30,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks that a cache built from {@code /v1/keys} and {@code /v1/watch} ends up equal to the store. */
-@Tag("slow")
+@Tag("ci")
 final class HttpListCacheTest {
     private static final int SHARDS = 8;
     private static final int ROUNDS = 9;

@@ -43,7 +43,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests {@code /v1/keys} on n1. Group g1 is on n1, and group g2 is on n2. */
-@Tag("slow")
+@Tag("ci")
 final class HttpListTest {
     private static final String GROUPS = "{ g1: [n1], g2: [n2] }";
     private static final ObjectMapper JSON = new ObjectMapper();

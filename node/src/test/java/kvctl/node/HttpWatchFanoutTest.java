@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests HTTP watches of the same prefix, which share one watch and its encoded events. */
 @Timeout(120)
-@Tag("slow")
+@Tag("ci")
 class HttpWatchFanoutTest {
     private static final int STREAM_COUNT = 20;
     private static final int WRITES_PER_ROUND = 50;

@@ -126,7 +126,7 @@ final class HttpWritesTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void curlExitCodeMatchesWriteOutcome() throws Exception {
         assumeThat(System.getenv("PATH").split(":")).anyMatch(dir -> Files.exists(Path.of(dir, "curl")));
         String file =

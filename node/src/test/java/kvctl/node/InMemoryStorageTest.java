@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests a three-node cluster with {@code storage: memory}, in which nodes persist only their Raft hard state. */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class InMemoryStorageTest {
     @TempDir
     Path directory;

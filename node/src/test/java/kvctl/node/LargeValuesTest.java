@@ -43,7 +43,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * subscriptions and scans.
  */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class LargeValuesTest {
     private static final int TIMEOUT_MS = 60_000;
     private static final String ACCEPT_JSON = "Accept: application/json\r\n";
@@ -92,7 +92,7 @@ class LargeValuesTest {
     }
 
     @ParameterizedTest
-    @Tag("long")
+    @Tag("ci")
     @ValueSource(ints = {'"', 0xff})
     void quotesAndInvalidUtf8AreDeliveredAsJsonAndAsWatchEvent(int fill) throws IOException {
         assertDeliveredAsJsonAndAsEvent(maxSizeValue(fill));

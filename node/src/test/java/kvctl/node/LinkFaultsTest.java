@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * one cluster.
  */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class LinkFaultsTest {
     private static final long REQUEST_TIMEOUT_MS = 20_000;
 

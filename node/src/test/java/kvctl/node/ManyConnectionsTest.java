@@ -37,8 +37,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * after a full garbage collection than it is charged for.
  */
 @Timeout(600)
-@Tag("long")
-@Tag("slow")
+@Tag("ci")
 class ManyConnectionsTest {
     private static final int CONNECTIONS = 10_000;
     private static final String HEADERS = " HTTP/1.1\r\nHost: localhost\r\nUser-Agent: test\r\nAccept: */*\r\n\r\n";

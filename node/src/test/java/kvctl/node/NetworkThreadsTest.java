@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class NetworkThreadsTest {
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void A3_followersReplicateWhileTheirClientThreadsAreBusy(@TempDir Path directory) throws Exception {
         CompletableFuture<Void> released = new CompletableFuture<>();
         try (TestCluster cluster = new TestCluster(

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the diagnostics ({@link NodeSight}) that real nodes report to monitoring clients. */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class NodeDiagnosticsTest {
     private static final int GROUP = 1;
 

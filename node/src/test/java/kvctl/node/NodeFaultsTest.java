@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
  * share one cluster.
  */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class NodeFaultsTest {
     private static final long REQUEST_TIMEOUT_MS = 20_000;
 

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * cannot start. Startup failures are tested inside the test's own JVM.
  */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class NodeMainTest {
     @TempDir
     Path directory;

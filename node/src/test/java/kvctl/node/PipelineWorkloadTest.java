@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * per-connection order. The random seed determines the commands and the faults, but not their timing. Use
  * {@code -Dkvctl.seed=N} to try another seed.
  */
-@Tag("slow")
+@Tag("ci")
 final class PipelineWorkloadTest {
     private static final String SETTINGS = "{ heartbeat: 50ms, election: 300ms, faults: true }\nanswer_within: 400ms";
 
@@ -61,7 +61,7 @@ final class PipelineWorkloadTest {
         runWorkloadAndCheckHistory(Long.getLong("kvctl.seed", 1));
     }
 
-    @Tag("long")
+    @Tag("ci")
     @ParameterizedTest
     @ValueSource(longs = {2, 3, 4})
     void generatedPipelinesKeepTheirOrderWithMoreSeeds(long seed) throws Exception {

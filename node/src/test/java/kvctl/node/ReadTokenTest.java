@@ -34,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
  * a Raft log. Only n1 has a replica of the data group, so n2 would redirect a write that it did not refuse first.
  */
 @Timeout(120)
-@Tag("slow")
+@Tag("ci")
 class ReadTokenTest {
     private static final Credentials READER = new Credentials("reader", null);
 

@@ -43,7 +43,7 @@ import redis.clients.jedis.params.ScanParams;
 import redis.clients.jedis.resps.ClusterShardInfo;
 
 /** Tests Redis Cluster clients against nodes that are configured to reply with MOVED redirects. */
-@Tag("slow")
+@Tag("ci")
 final class RedisClusterTest {
     @TempDir
     Path directory;

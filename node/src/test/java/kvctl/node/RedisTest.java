@@ -420,7 +420,7 @@ final class RedisTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void A1_proxiedRepliesCountAgainstMemoryBudget() throws Exception {
         List<RawClient> greedy = new ArrayList<>();
         try (Jedis jedis = connectJedis(RedisProtocol.RESP2)) {

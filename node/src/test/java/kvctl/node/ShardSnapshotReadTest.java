@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests paginated reads from a point-in-time snapshot of a shard while the nodes keep processing writes. */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class ShardSnapshotReadTest {
     private static final int KEY_COUNT = 1500;
     private static final int SHARD = 3;

@@ -26,7 +26,7 @@ import redis.clients.jedis.Jedis;
  * Tests HTTP and RESP clients that are slow or stall. The node is configured with short timeouts: it waits at most 6 s
  * for a client that does not read, and 12 s for a large request to arrive.
  */
-@Tag("slow")
+@Tag("ci")
 final class SlowGatewayClientTest {
     private static final long STALL_TIMEOUT_MS = 1000;
 

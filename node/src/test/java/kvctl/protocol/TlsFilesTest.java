@@ -29,7 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests that {@link Tls} reads the files that OpenSSL and editors write, and names the cause if one is unusable. */
-@Tag("slow")
+@Tag("ci")
 final class TlsFilesTest {
     private static final String EC_KEY = "openssl ecparam -name prime256v1 -genkey";
 

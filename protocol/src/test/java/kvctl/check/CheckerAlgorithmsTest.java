@@ -19,7 +19,7 @@ class CheckerAlgorithmsTest {
 
     @ParameterizedTest
     @EnumSource
-    @Tag("slow")
+    @Tag("ci")
     void allAlgorithmsAgreeWithBruteForceOnSmallHistories(ResponseMetadata form) {
         int violations = 0;
         int decidedByLog = 0;

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
  * Tests the checker's performance on one core and prints the timings. The history corresponds to one minute at 2,000
  * operations per second on 200 keys, with about three concurrent operations per key.
  */
-@Tag("long")
+@Tag("ci")
 class CheckerPerformanceTest {
     private static final int KEYS = 200;
     private static final int OPERATIONS_PER_KEY = 600;

@@ -17,7 +17,7 @@ class CounterexampleShrinkerTest {
 
     @ParameterizedTest
     @EnumSource
-    @Tag("slow")
+    @Tag("ci")
     void shrinkingNeverMakesLinearizableHistoryViolating(ResponseMetadata form) {
         SplittableRandom random = new SplittableRandom(7);
         for (int seed = 0; seed < 5_000; seed++) {

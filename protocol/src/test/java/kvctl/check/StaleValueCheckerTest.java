@@ -28,7 +28,7 @@ class StaleValueCheckerTest {
 
     @ParameterizedTest
     @EnumSource
-    @Tag("slow")
+    @Tag("ci")
     void detectsStoreThatLosesAllDataInCrash(Workload workload) {
         for (int seed = 0; seed < 20; seed++) {
             Verdict verdict =

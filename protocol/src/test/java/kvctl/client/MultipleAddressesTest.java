@@ -80,7 +80,7 @@ class MultipleAddressesTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void silentAddressDoesNotHideRejectionAtTheOther() throws IOException {
         try (ServerSocket silent = new ServerSocket(n1.port(), 10, otherAddress);
                 KvClient client = connect(builder().clusterId("other"))) {
@@ -90,7 +90,7 @@ class MultipleAddressesTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void newAddressIsFoundWhileTheOldOneIsSilent() throws IOException {
         addresses = List.of(otherAddress);
         try (ServerSocket silent = new ServerSocket(n1.port(), 10, otherAddress);

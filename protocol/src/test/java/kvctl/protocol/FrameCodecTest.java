@@ -136,7 +136,7 @@ class FrameCodecTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void A6_mutatedFramesAreRejectedOrStillWellFormed() {
         SplittableRandom random = new SplittableRandom(7);
         for (int round = 0; round < 3_000; round++) {

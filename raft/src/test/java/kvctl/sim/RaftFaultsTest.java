@@ -350,7 +350,7 @@ class RaftFaultsTest {
      * minute, while a client writes continuously.
      */
     @ForEachSeed
-    @Tag("slow")
+    @Tag("ci")
     void R10_flappingLinkKeepsAtLeastHalfOfThroughput(long seed) {
         long healthy = countWritesInHalfAMinute(startFiveNodeCluster(seed), false);
         long flapping = countWritesInHalfAMinute(startFiveNodeCluster(seed), true);
@@ -520,7 +520,7 @@ class RaftFaultsTest {
      * restarts.
      */
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void A7_manyGroupsElectLeadersQuicklyAndLeadersAreSpreadAcrossNodes() {
         int groups = 200;
         SimCluster.ClusterOptions options =

@@ -10,6 +10,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.LongFunction;
 import java.util.stream.LongStream;
+import kvctl.TestSet;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -22,10 +23,10 @@ class SimulatorSeedsTest {
     private static final int THREADS = 2;
 
     /**
-     * The default number of seeds. The larger number, used when the property {@code kvctl.rounds} is set, finds every
+     * The default number of seeds. The larger number finds every
      * bug that mutation testing injects from {@code mutants.txt}. Some seeds are {@linkplain #shouldRunSeed skipped}.
      */
-    private static final int DEFAULT_SEED_COUNT = System.getProperty("kvctl.rounds") == null ? 150 : 500;
+    private static final int DEFAULT_SEED_COUNT = TestSet.IS_SHORT ? 150 : 500;
 
     @Test
     void manySeedsSatisfyAllProperties() throws Exception {
@@ -103,7 +104,7 @@ class SimulatorSeedsTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void threeAndSevenNodeGroupsSatisfyAllProperties() {
         for (long seed = 1; seed <= 15; seed++) {
             SeedResult three = SeedRun.run(seed, 3);

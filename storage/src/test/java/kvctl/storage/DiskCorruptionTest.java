@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests recovery from files that were truncated, corrupted, replaced or rolled back (HAZARDS D4, D5, D10). */
-@Tag("slow")
+@Tag("ci")
 class DiskCorruptionTest extends DiskFixture {
     private static final int ENTRIES = 20;
     private static final int ROWS = 2_000;

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the ordering of writes and syncs, I/O error handling and startup checks in a real data directory. */
-@Tag("slow")
+@Tag("ci")
 class DiskHazardsTest extends DiskFixture {
     /** The timeout is generous because a child JVM has to start. */
     private static final Duration CHILD_TIMEOUT = Duration.ofSeconds(60);

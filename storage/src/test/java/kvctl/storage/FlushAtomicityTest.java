@@ -33,7 +33,7 @@ class FlushAtomicityTest extends DiskFixture {
     private static final int VALUE_BYTES = 4_000;
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void D21_D1_largeFlushIsAtomicAcrossCrashes() throws IOException {
         List<Path> crashes = Collections.synchronizedList(new ArrayList<>());
         AtomicBoolean recording = new AtomicBoolean();

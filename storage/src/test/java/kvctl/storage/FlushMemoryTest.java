@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 /**
  * Tests that the memory needed to flush a memtable or to clean a file does not grow with the amount of data.
  */
-@Tag("slow")
+@Tag("ci")
 class FlushMemoryTest extends DiskFixture {
     private static final StorageConfig SMALL_CACHE = new StorageConfig(1 << 20, 0, 1_000, 256 << 10);
     private static final String HEAP = "-Xmx32m";

@@ -443,7 +443,7 @@ class MemoryDiskTest {
      * must reflect a prefix of them.
      */
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void D1_D14_stateAndLogStayConsistentAfterRandomCrashes() {
         for (long seed = 1; seed <= 50; seed++) {
             SplittableRandom random = new SplittableRandom(seed);

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import kvctl.TestSet;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.RaftStore.RaftStateUpdate;
@@ -35,7 +36,7 @@ import org.junit.jupiter.api.Timeout;
  */
 @Timeout(3_000)
 class PowerCutTest {
-    private static final int CRASH_STATES = "full".equals(System.getProperty("kvctl.rounds")) ? 20_000 : 150;
+    private static final int CRASH_STATES = TestSet.IS_SOAK ? 20_000 : 150;
     private static final int STATES_PER_RUN = 50;
     private static final int SECTOR_BYTES = 512;
     private static final StorageConfig CONFIG = new StorageConfig(1 << 20, 0, 1_000, 256 << 10);

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Benchmarks on-disk storage and prints the throughput on this machine. It has no performance assertions.
  */
-@Tag("full")
+@Tag("soak")
 class ThroughputTest {
     private static final long RUN_DURATION_NS = 1_500_000_000L;
 

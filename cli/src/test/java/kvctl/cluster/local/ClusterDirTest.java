@@ -99,7 +99,7 @@ class ClusterDirTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void truncationOrBitFlipAtAnyOffsetIsRepaired() throws IOException {
         ClusterDir dir = ClusterDir.of(temp, "demo");
         Endpoints endpoints = createEndpoints(1, "n1", "n2");

@@ -9,12 +9,10 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Builds {@code examples/java-service} with Maven, outside the checkout and from the installed artifacts. */
-@Tag("long")
 final class ExampleProjectIT {
     private static final Path EXAMPLE = Path.of("..", "..", "examples", "java-service");
     private static final Pattern TEST_CLASS_PATH =

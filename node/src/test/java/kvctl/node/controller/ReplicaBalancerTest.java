@@ -113,7 +113,7 @@ class ReplicaBalancerTest {
 
     /** Compares the spread of each group with the best one that any choice of nodes has, which is found by trying all. */
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void groupsOfAnySizeAreSpreadAsWellAsUnevenZonesAllow() {
         Random random = new Random(79);
         for (int round = 0; round < 400; round++) {

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Tests the properties of consistent hashing on the real controller, with random names, weights and sizes. */
-@Tag("slow")
+@Tag("ci")
 final class RingPlacementTest {
     private static final Placement RING = new Placement(Placement.DEFAULT_VNODES);
 

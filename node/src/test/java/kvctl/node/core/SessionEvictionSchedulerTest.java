@@ -25,7 +25,7 @@ class SessionEvictionSchedulerTest {
     private long epochMs = 1;
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void E6_sessionsStayWithinTheirSpaceThroughJobsOfAllSizesAndRestarts() {
         long peakBytes = 0;
         for (int round = 0; round < 200; round++) {

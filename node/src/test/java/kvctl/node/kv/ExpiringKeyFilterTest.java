@@ -58,7 +58,7 @@ class ExpiringKeyFilterTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void putsDoNotReadRightAfterManyKeysGotATtl() {
         int ttlKeys = 60_000;
         overwriteAllKeys();

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * replicas and are lost, duplicated and reordered; old migration commands are replayed in any group; replicas restart,
  * lose power and install snapshots. A state machine whose shards never migrate serves as the reference.
  */
-@Tag("slow")
+@Tag("ci")
 class MigrationModelTest {
     private static final int MOVED_SHARD = KvFixture.shardOf("{a}");
     private static final int FIXED_SHARD = KvFixture.shardOf("{b}");

@@ -14,7 +14,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
-import kvctl.Rounds;
+import kvctl.TestSet;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
@@ -61,7 +61,7 @@ class MutantsTest {
         }
     }
 
-    @Tag("long")
+    @Tag("ci")
     @TestFactory
     Stream<DynamicTest> simulatorsDetectEveryMutant() throws IOException {
         String filter = System.getProperty("kvctl.mutant", "");
@@ -75,7 +75,7 @@ class MutantsTest {
         int budget = Integer.getInteger("kvctl.seeds", mutant.seedBudget());
         MutantClassLoader loader = new MutantClassLoader(compiler.compile(mutant.file(), mutant.mutatedSource(ROOT)));
         long startNs = System.nanoTime();
-        long firstSeed = Rounds.FULL ? 1 : mutant.firstSeed();
+        long firstSeed = TestSet.IS_SOAK ? 1 : mutant.firstSeed();
         long lastSeed = mutant.firstSeed() - 1 + budget;
         long seed = firstSeed - 1;
         Throwable failure = null;
@@ -131,7 +131,7 @@ class MutantsTest {
      * A control experiment: the first simulation seeds pass when unmodified code is recompiled and reloaded, so mutant
      * detections are not an artifact of compiling or class loading.
      */
-    @Tag("long")
+    @Tag("ci")
     @Test
     void recompiledUnmodifiedCodePassesSimulation() throws Exception {
         String file = "raft/src/main/java/kvctl/raft/Raft.java";

@@ -24,7 +24,7 @@ class ScheduleShrinkerTest {
      * Uses a mutant that does not sync its commits. Such a commit is lost only when its process dies, so the shrunk
      * schedule must contain a fault that kills a process.
      */
-    @Tag("long")
+    @Tag("ci")
     @Test
     void shrunkScheduleContainsOnlyFaultsNeededToTriggerBug() throws Exception {
         Mutant mutant = Mutant.loadAll().stream()

@@ -173,7 +173,7 @@ class PeerCodecTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void A6_corruptFrameIsRejectedOrReencodesToTheSameBytes() {
         Random random = new Random(1);
         byte[] valid = encode(sampleRaftMessages(), sampleControlMessages());

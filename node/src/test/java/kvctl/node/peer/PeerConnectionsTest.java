@@ -56,7 +56,7 @@ import org.junit.jupiter.api.condition.OS;
 
 /** Tests the outbound link from node 1 to node 2, which the test simulates with a server socket. */
 @Timeout(600)
-@Tag("slow")
+@Tag("ci")
 class PeerConnectionsTest {
     private ServerSocket serverSocket;
     private EventLoopGroup eventLoops;

@@ -359,7 +359,7 @@ class ClusterFaultsTest {
 
     /** Runs a workload on two groups that share a node, while the nodes are killed and restarted one at a time. */
     @ForEachClusterSeed
-    @Tag("slow")
+    @Tag("ci")
     void rollingRestartStallsClientsForAtMostOneElection(long seed) {
         SimKvCluster cluster = startCluster(seed, 4, 5, List.of(List.of(1, 2, 3), List.of(3, 4, 5)));
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(4, 8, 2, 0.3, 0.2)).start();
@@ -378,7 +378,7 @@ class ClusterFaultsTest {
 
     /** Restarts the nodes as the CLI does: each node transfers its leaderships before it stops. */
     @ForEachClusterSeed
-    @Tag("slow")
+    @Tag("ci")
     void rollingRestartWithLeadershipTransferKeepsWriteLatencyLow(long seed) {
         SimKvCluster cluster = startCluster(seed, 4, 3, List.of(List.of(1, 2, 3), List.of(1, 2, 3)));
         cluster.runFor(1_000);

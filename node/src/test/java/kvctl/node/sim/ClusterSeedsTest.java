@@ -6,7 +6,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
-import kvctl.Rounds;
+import kvctl.TestSet;
 import kvctl.protocol.Placement;
 import kvctl.sim.Fault;
 import kvctl.sim.FaultSchedule;
@@ -28,7 +28,7 @@ class ClusterSeedsTest {
 
     @Test
     void G15_shardsMigrateUnderFaultsWithoutLosingOrDuplicatingWrites() {
-        SeedRange range = SeedRange.fromProperties(System.getProperties(), Rounds.QUICK ? SEEDS / 4 : SEEDS);
+        SeedRange range = SeedRange.fromProperties(System.getProperties(), TestSet.IS_SHORT ? SEEDS / 4 : SEEDS);
         if (range.count() == 1) {
             SeedResult outcome = ClusterSimulationRun.runWithTrace(
                     ClusterSimulationRun.RunOptions.of(range.first(), ClusterSize.RANDOM), 20_000);
@@ -55,7 +55,7 @@ class ClusterSeedsTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void shardsMigrateUnderFaultsOnRing() {
         ClusterSize ring = new ClusterSize(0, 0, new Placement(Placement.DEFAULT_VNODES), false);
         List<SeedResult> outcomes = LongStream.rangeClosed(1, 15)
@@ -72,7 +72,7 @@ class ClusterSeedsTest {
     void M13_M14_automaticPlacementDoesNoHarmAndSettles() {
         ClusterSize zones = new ClusterSize(0, 0, Placement.BALANCED, true);
         FaultCoverage coverage = new FaultCoverage();
-        List<SeedResult> outcomes = SeedRange.fromProperties(System.getProperties(), Rounds.QUICK ? 12 : SEEDS)
+        List<SeedResult> outcomes = SeedRange.fromProperties(System.getProperties(), TestSet.IS_SHORT ? 12 : SEEDS)
                 .seeds()
                 .mapToObj(seed -> ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, zones), coverage))
                 .toList();
@@ -86,7 +86,7 @@ class ClusterSeedsTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void clusterIsCorrectWithTheTimerResolutionOfWindows() {
         List<SeedResult> outcomes = LongStream.rangeClosed(1, 30)
                 .mapToObj(seed -> ClusterSimulationRun.runWithClockResolution(seed, 15_625))
@@ -146,7 +146,7 @@ class ClusterSeedsTest {
      * of the original run.
      */
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void replayingFullFaultScheduleReproducesRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
             ClusterSimulationRun.RunOptions options = ClusterSimulationRun.RunOptions.of(seed, ClusterSize.RANDOM);

@@ -5,7 +5,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 import java.util.stream.Stream;
-import kvctl.Rounds;
+import kvctl.TestSet;
 import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -27,7 +27,7 @@ import org.junit.jupiter.params.support.ParameterDeclarations;
     final class SeedProvider implements ArgumentsProvider {
         @Override
         public Stream<Arguments> provideArguments(ParameterDeclarations parameters, ExtensionContext test) {
-            return SeedRange.fromProperties(System.getProperties(), Rounds.SCENARIO_SEEDS)
+            return SeedRange.fromProperties(System.getProperties(), TestSet.SCENARIO_SEEDS)
                     .seeds()
                     .mapToObj(Arguments::of);
         }

@@ -130,7 +130,7 @@ class LockScenarioTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void holderKeepsLockWhileItsClientIsSaturated() {
         startCluster(1);
         Contender holder = acquire(3_000);
@@ -282,7 +282,7 @@ class LockScenarioTest {
         assertThat(awaitFailure(waiter).code()).isEqualTo(KvException.Code.CLOSED);
     }
 
-    @Tag("slow")
+    @Tag("ci")
     @ForEachClusterSeed
     void holdersNeverOverlapUnderCrashesPartitionsAndLoss(long seed) {
         startCluster(seed);

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests on virtual time that shard migrations and snapshot transfers need few round trips between distant nodes. */
-@Tag("slow")
+@Tag("ci")
 class LongRoundTripTest {
     private static final int ROUND_TRIP_MS = 60;
     private static final int KEYS = 1_200;

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Makes each leader that is involved in a shard migration fail, at every migration step and with every kind of failure.
  * The next leader must always complete the migration, and no write may be lost or duplicated (HAZARDS G12).
  */
-@Tag("slow")
+@Tag("ci")
 class MigrationLeaderFailureTest {
     private static final int SHARD = 1;
     private static final int VALUES = 24;

@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests pausing and slowing a migration in each phase, and what nodes report about it. */
-@Tag("slow")
+@Tag("ci")
 class MigrationPauseTest {
     private static final long TIMEOUT_MS = 20_000;
     private static final int SOURCE = 1;

@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that a shard migration that is delayed by an operator or by faults never leaves a shard unavailable for long,
  * and resumes as soon as it can (HAZARDS G12).
  */
-@Tag("slow")
+@Tag("ci")
 class MigrationProgressTest {
     private static final int SHARD = 0;
     private static final long SHORT_TIMEOUT_MS = 3_000;

@@ -26,7 +26,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests automatic placement with the timing of real nodes. */
-@Tag("slow")
+@Tag("ci")
 class PlacementScenarioTest {
     private static final long MINUTE_MS = 60_000;
     private static final String REPAIRABLE = "replace_after: 5s\ncontroller: [n1, n2, n4]\n";

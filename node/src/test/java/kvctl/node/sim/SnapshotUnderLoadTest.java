@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
  * Tests that a snapshot keeps its content while its sender applies and flushes later writes. The random seeds of the
  * cluster simulation store so little data that a flush rarely starts before a snapshot is complete.
  */
-@Tag("slow")
+@Tag("ci")
 public class SnapshotUnderLoadTest {
     private static final int KEYS = 1_000;
     private static final int VALUE_BYTES = 2_000;

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Tests that a node with a different topology cannot give a simulated cluster a second shard map, and that replicas are
  * deleted only if their group confirms the map.
  */
-@Tag("slow")
+@Tag("ci")
 class TopologyMismatchScenarioTest {
     private static final long TIMEOUT_MS = 60_000;
     private static final int WIPED = 1;

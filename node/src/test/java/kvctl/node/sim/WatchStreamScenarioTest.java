@@ -107,7 +107,7 @@ class WatchStreamScenarioTest {
 
     /** The writes replace the whole history within one interval between the stream's regular progress reports. */
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void T5_quietWatchSurvivesAnElectionAfterTheHistoryHasBeenReplaced() {
         for (int i = 0; i < 1500; i++) {
             cluster.newWatchClient().kv().watch(Scope.KEY, "idle", null);

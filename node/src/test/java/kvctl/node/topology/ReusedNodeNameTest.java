@@ -54,7 +54,7 @@ class ReusedNodeNameTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void M12_onlyCurrentNodesCountTowardLimit(@TempDir Path directory) throws IOException {
         Topology topology = Topology.defaults("c", Topology.MAX_NODES - 1, 2, 7101);
         for (int id = Topology.MAX_NODES; id < Topology.MAX_NODE_ID; id++) {

@@ -12,6 +12,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.LongFunction;
 import java.util.stream.LongStream;
+import kvctl.TestSet;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -22,10 +23,10 @@ import org.junit.jupiter.api.Test;
  * select other seeds, and {@code -Dkvctl.crash.fullSizeSeeds=COUNT} sets how many of them also run with full-size files.
  */
 class CrashSimulationTest {
-    private static final boolean IS_LONG = System.getProperty("kvctl.rounds") != null;
     private static final long FIRST_SEED = Long.getLong("kvctl.crash.firstSeed", 1);
-    private static final int SEEDS = Integer.getInteger("kvctl.crash.seeds", IS_LONG ? 300 : 20);
-    private static final int FULL_SIZE_SEEDS = Integer.getInteger("kvctl.crash.fullSizeSeeds", IS_LONG ? 3 : 1);
+    private static final int SEEDS = Integer.getInteger("kvctl.crash.seeds", TestSet.IS_SHORT ? 20 : 300);
+    private static final int FULL_SIZE_SEEDS =
+            Integer.getInteger("kvctl.crash.fullSizeSeeds", TestSet.IS_SHORT ? 1 : 3);
 
     private static final int THREADS = 2;
 
@@ -73,7 +74,7 @@ class CrashSimulationTest {
         loader.close();
     }
 
-    @Tag("slow")
+    @Tag("ci")
     @Test
     void D5_D8_D9_D10_engineMatchesTheModelAfterCrashesAtRandomFileOperations() throws Exception {
         Map<String, Integer> events = new TreeMap<>();
@@ -104,7 +105,7 @@ class CrashSimulationTest {
         }
     }
 
-    @Tag("slow")
+    @Tag("ci")
     @Test
     void engineWithFullSizeFilesMatchesTheModelAfterCrashes() {
         for (long seed = FIRST_SEED; seed < FIRST_SEED + FULL_SIZE_SEEDS; seed++) {
@@ -113,7 +114,7 @@ class CrashSimulationTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void sameSeedProducesSameTrace() {
         for (long seed = FIRST_SEED; seed < FIRST_SEED + 3; seed++) {
             assertThat(scaledSimulation.apply(seed)).isEqualTo(scaledSimulation.apply(seed));

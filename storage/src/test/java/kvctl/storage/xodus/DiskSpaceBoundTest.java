@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that the size of the tables follows their live data, and that cleaning is safe and ends (HAZARDS D22). */
-@Tag("slow")
+@Tag("ci")
 class DiskSpaceBoundTest extends DiskFixture {
     private static final String TABLE = "table/1/1/rows";
     private static final int MAX_VALUE_BYTES = 4 << 20;

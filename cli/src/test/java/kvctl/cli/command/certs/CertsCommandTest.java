@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests the files that {@code cluster certs} writes. {@code OperationsGuideIT} takes a running cluster through the same
  * steps.
  */
-@Tag("slow")
+@Tag("ci")
 final class CertsCommandTest {
     private final TestConsole kv = new TestConsole();
 

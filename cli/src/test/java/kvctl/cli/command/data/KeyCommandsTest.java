@@ -66,7 +66,7 @@ final class KeyCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void deleteByPrefixAsksForConfirmationOnTerminal() {
         for (int i = 0; i < 1200; i++) {
             kv.run("put", "user:" + i, "x");

@@ -57,7 +57,7 @@ final class ImportTest extends FakeNodeTestBase {
                     + "{\"key\":\"size\",\"version\":2,\"value\":\"5\\\" pipe\"}],\"more\":false}\n");
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void everyFormatIsImportedInEveryEncodingAndLineEnding() throws IOException {
         for (String table : EQUIVALENT_FILES) {
             for (String lines : new String[] {table, table.replace("\n", "\r\n"), table.replace("\n", "\r")}) {
@@ -477,7 +477,7 @@ final class ImportTest extends FakeNodeTestBase {
         }
     }
 
-    @Tag("slow")
+    @Tag("ci")
     @Test
     void exportWritesFileAtomically() throws IOException {
         kv.run("put", "a", "x,y");
@@ -513,7 +513,7 @@ final class ImportTest extends FakeNodeTestBase {
 
     /** Fuzzes the readers: any input must be either parsed or rejected with a line and column. */
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void randomInputIsParsedOrRejectedWithPosition() throws IOException {
         String[] fragments = {
             "key",

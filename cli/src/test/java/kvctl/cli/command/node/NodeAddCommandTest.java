@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the steps of {@code node add} that need no node process. */
-@Tag("slow")
+@Tag("ci")
 final class NodeAddCommandTest {
     @Test
     void rebalancingGivesItsReasonAndTheOptionThatAvoidsIt(@TempDir Path home) throws IOException {

@@ -49,7 +49,7 @@ public record FaultScript(Path file) {
      * Returns whether this script runs against real node processes in every build. The other scripts do so only in long
      * test runs.
      */
-    public boolean runsOnRealProcessesInEveryBuild() {
+    public boolean runsOnRealProcessesInCi() {
         return requiresRealProcesses() || SOLE_FAULT_MATRIX_COVERAGE.contains(toString());
     }
 

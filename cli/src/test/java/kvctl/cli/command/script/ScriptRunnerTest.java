@@ -344,7 +344,7 @@ final class ScriptRunnerTest extends FakeNodeTestBase {
         assertThat(kv.err()).startsWith(file + ":10:1: Key 'b' not found");
     }
 
-    @Tag("slow")
+    @Tag("ci")
     @Test
     void E13_noWriteIsSentBeforeThePreviousOneCompletes() throws IOException {
         Path file = writeScript("put a 1\nput b 2\nput c 3\nget a\n");

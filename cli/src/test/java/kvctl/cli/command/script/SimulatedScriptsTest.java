@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
-import kvctl.Rounds;
+import kvctl.TestSet;
 import kvctl.cli.SimulatedShell;
 import kvctl.cli.core.syntax.CommandReader;
 import kvctl.sim.SeedRange;
@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * seed N.
  */
 final class SimulatedScriptsTest {
-    private static final SeedRange SEEDS = SeedRange.fromProperties(System.getProperties(), Rounds.SCENARIO_SEEDS);
+    private static final SeedRange SEEDS = SeedRange.fromProperties(System.getProperties(), TestSet.SCENARIO_SEEDS);
 
     @TempDir
     static Path home;

@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests the shard commands against a fake node: their output streams, formats and exit codes, and the requests they
  * send to the controller.
  */
-@Tag("slow")
+@Tag("ci")
 final class ShardCommandsTest extends FakeNodeTestBase {
     private final FakeShardedCluster cluster = node.enableSharding();
 

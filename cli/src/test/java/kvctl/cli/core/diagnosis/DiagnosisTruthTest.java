@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
-import kvctl.Rounds;
+import kvctl.TestSet;
 import kvctl.cli.SimulatedShell;
 import kvctl.cli.SimulatedShell.CommandResult;
 import kvctl.cluster.local.NodeRun;
@@ -62,7 +62,7 @@ class DiagnosisTruthTest {
     private final List<String> unwritten = new ArrayList<>();
 
     static LongStream seeds() {
-        return SeedRange.fromProperties(System.getProperties(), Rounds.QUICK ? 20 : DEFAULT_SEEDS)
+        return SeedRange.fromProperties(System.getProperties(), TestSet.IS_SHORT ? 20 : DEFAULT_SEEDS)
                 .seeds();
     }
 

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.LongStream;
-import kvctl.Rounds;
+import kvctl.TestSet;
 import kvctl.cli.SimulatedShell;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.protocol.FaultStatus;
@@ -39,7 +39,7 @@ class FaultUndoTest {
     private Path home;
 
     static LongStream seeds() {
-        return SeedRange.fromProperties(System.getProperties(), Rounds.QUICK ? 8 : 100)
+        return SeedRange.fromProperties(System.getProperties(), TestSet.IS_SHORT ? 8 : 100)
                 .seeds();
     }
 

@@ -123,7 +123,7 @@ final class ConsistencyTest extends FakeNodeTestBase {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void benchAndCheckSupportWeakerConsistency() throws IOException {
         String[] bench = {
             "bench",

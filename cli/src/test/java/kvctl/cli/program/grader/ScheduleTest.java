@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the generation and the shrinking of schedules. */
-@Tag("slow")
+@Tag("ci")
 final class ScheduleTest {
     private static List<Schedule> generate(boolean mayRestart) {
         return IntStream.range(0, 15)

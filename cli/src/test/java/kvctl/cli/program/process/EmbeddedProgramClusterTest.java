@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that an embedded cluster pauses, resumes and kills all processes of a node, and no others. */
 @EnabledOnOs(OS.LINUX)
-@Tag("slow")
+@Tag("ci")
 final class EmbeddedProgramClusterTest {
     private static final long TIMEOUT_MS = 30_000;
     private static final String PROGRAM = "python3 forking_node.py {name}.pids";

@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * namespace, where it can choose the next pid and cannot reach other processes.
  */
 @EnabledOnOs(OS.LINUX)
-@Tag("slow")
+@Tag("ci")
 final class PidReuseTest {
     private static final String UNSHARE = "unshare --user --map-root-user --pid --kill-child --mount-proc";
 

@@ -1,6 +1,6 @@
 package kvctl.cli.ui.browser;
 
-import static kvctl.Rounds.LONG;
+import static kvctl.TestSet.IS_SOAK;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -21,7 +21,6 @@ import kvctl.text.ExitCode;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -67,7 +66,7 @@ final class BrowserSimulationIT {
 
     @Test
     void seedProducesSameTraceInBrowserAndJvm() {
-        for (int seed = 1; seed <= (LONG ? 20 : 4); seed++) {
+        for (int seed = 1; seed <= (IS_SOAK ? 20 : 4); seed++) {
             int nodes = seed % 2 == 0 ? 5 : 3;
             assertThat(page.evaluate("import('server.js').then(it => it.ready).then(core => core.hashOfSeed(%d, %d))"
                             .formatted(seed, nodes)))
@@ -263,7 +262,6 @@ final class BrowserSimulationIT {
                 .map(Lesson::name);
     }
 
-    @Tag("long")
     @ParameterizedTest
     @MethodSource("lessonsOnSharding")
     void linkOpensLessonOnShardingThatRunsToItsEnd(String name) {
@@ -271,7 +269,6 @@ final class BrowserSimulationIT {
         finishLesson();
     }
 
-    @Tag("long")
     @Test
     void lessonShowsConflictingLogEntriesWithoutMarkingThemAsLost() {
         page.click("document.getElementById('faster')");

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the cluster of the in-browser simulation on the JVM. */
-@Tag("slow")
+@Tag("ci")
 final class ReplayableSimulationTest {
     private static final int SEEDS = Integer.getInteger("kvctl.seeds", 10);
 

@@ -1,12 +1,12 @@
 package kvctl.cli.ui.browser;
 
-import static kvctl.Rounds.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import kvctl.TestSet;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.LessonCluster;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
@@ -22,9 +22,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the sharded cluster of the in-browser simulation on the JVM. */
-@Tag("slow")
+@Tag("ci")
 final class SimulatedShardedClusterTest {
-    private static final int SEEDS = Integer.getInteger("kvctl.seeds", LONG ? 10 : 2);
+    private static final int SEEDS = Integer.getInteger("kvctl.seeds", TestSet.IS_SHORT ? 2 : 10);
     private static final int MAX_THINKING_TICKS = 30;
 
     private ReplayableSimulation simulation;

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
  * Property-based tests against argument injection. A lesson runs once with a harmless value and then with hostile ones.
  * The real argument parser must see the same commands, options and operands each time, apart from that value.
  */
-@Tag("slow")
+@Tag("ci")
 final class LessonInjectionTest {
     private static final long SEED = Long.getLong("kvctl.seed", 1);
     private static final int RANDOM_VALUES_PER_VARIABLE = 10;

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how the web UI draws given frames and events, without a cluster. */
-@Tag("slow")
+@Tag("ci")
 final class OverviewPictureTest {
     /** Draws a1, a2 and b1 in two zones. The arguments are the condition of a1 and a2, g1's state, and the events. */
     private static final String DRAW = """

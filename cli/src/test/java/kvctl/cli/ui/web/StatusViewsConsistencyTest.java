@@ -48,7 +48,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * Verifies that {@code status}, {@code top}, the web UI, {@code wait healthy} and {@code check} report each cluster
  * state consistently, both after the nodes have detected the state and, in slow motion, long before they do.
  */
-@Tag("slow")
+@Tag("ci")
 final class StatusViewsConsistencyTest {
     private static final int NODE_TIMEOUT_MS = 1_000;
     private static final long SETTLE_TIME_MS = 4_000;

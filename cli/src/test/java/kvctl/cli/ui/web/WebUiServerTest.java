@@ -207,7 +207,7 @@ class WebUiServerTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void streamsThatNobodyReadsMakeWayForNewOnes() throws IOException {
         WebUiBroadcaster broadcaster = new WebUiBroadcaster();
         // This event exceeds the socket buffers, so every stream blocks while writing it.

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that the HTML benchmark report renders correctly in a real browser. */
-@Tag("slow")
+@Tag("ci")
 final class BenchPageIT {
     private static final long MS = 1_000_000;
     private static final String INJECTION_PAYLOAD =

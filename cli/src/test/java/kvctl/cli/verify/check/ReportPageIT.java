@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that the HTML check report renders correctly in a real browser. */
-@Tag("slow")
+@Tag("ci")
 final class ReportPageIT {
     @TempDir
     static Path directory;

@@ -79,7 +79,7 @@ final class ReportPageTest {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("ci")
     void staysWithinSizeLimitAndKeepsAllOperationsOfViolatedKey() throws Exception {
         SyntheticCheckRun run = SyntheticCheckRun.generate(true, 4_000, 400);
         Path file = Files.createTempFile(directory, "report", ".html");

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import kvctl.Rounds;
+import kvctl.TestSet;
 import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.node.mutants.InMemoryCompiler;
 import kvctl.node.mutants.Mutant;
@@ -26,9 +26,9 @@ import org.junit.jupiter.params.provider.CsvSource;
  * selects cases in the same way as the command does, {@code -Dkvctl.seeds=N} runs the first N seeds, and
  * {@code -Dkvctl.seed=N} runs only seed N.
  */
-@Tag("slow")
+@Tag("ci")
 final class SimulatedCasesTest {
-    private static final SeedRange SEEDS = SeedRange.fromProperties(System.getProperties(), Rounds.SCENARIO_SEEDS);
+    private static final SeedRange SEEDS = SeedRange.fromProperties(System.getProperties(), TestSet.SCENARIO_SEEDS);
 
     @TestFactory
     Stream<DynamicTest> everyCasePasses() {
@@ -52,7 +52,7 @@ final class SimulatedCasesTest {
      * Injects the deliberate bugs listed in {@code mutants.txt} and checks that the test case paired with each bug
      * detects it.
      */
-    @Tag("long")
+    @Tag("ci")
     @ParameterizedTest
     @CsvSource({
         "entries that a minority has are committed, raft/FollowerFailure",
