@@ -5,11 +5,11 @@ set -eu
 min_java=17
 prefix=${HOME:-/root}/.local
 mode=install
-long=no
+tests=short
 
 usage() {
   cat <<'END'
-usage: ./install.sh [--prefix DIR] [--library] [--test [--long]] [--help]
+usage: ./install.sh [--prefix DIR] [--library] [--test [--long | --soak]] [--help]
 
   Installs a JDK (17 or newer) and Maven if they are missing, builds kvctl if the
   sources are newer than the last build, and installs it as the single file
@@ -19,10 +19,11 @@ usage: ./install.sh [--prefix DIR] [--library] [--test [--long]] [--help]
              (kvctl:testkit) into the local Maven repository, with sources and
              Javadoc; does not install the command.
   --test     runs the unit tests, the simulators and a few tests with real
-             processes, in about seven minutes; does not install kvctl.
+             processes; does not install kvctl.
   --long     with --test: runs the static checks and all tests that CI runs, and
              first installs tmux, zsh, Chromium, Python, Redis, iproute2, Node.js
              and npm if they are missing, and Wine with a Windows JDK if it can.
+  --soak     like --long, with more seeds, all variants and the longest tests.
 END
 }
 
@@ -39,7 +40,8 @@ while [ $# -gt 0 ]; do
       [ "$mode" = install ] || [ "$mode" = "${1#--}" ] || fail "--test and --library cannot be combined"
       mode=${1#--}
       ;;
-    --long) long=yes ;;
+    --long) tests=ci ;;
+    --soak) tests=soak ;;
     --prefix)
       [ $# -gt 1 ] || fail "--prefix needs a directory"
       shift
@@ -55,7 +57,7 @@ while [ $# -gt 0 ]; do
   shift
 done
 [ -n "$prefix" ] || fail "--prefix needs a directory"
-[ $long = no ] || [ "$mode" = test ] || fail "--long requires --test"
+[ $tests = short ] || [ "$mode" = test ] || fail "--long and --soak require --test"
 case $prefix in
   /*) ;;
   *) prefix=$PWD/$prefix ;; # Resolve against the caller's directory before the cd below.
@@ -164,7 +166,7 @@ install_packages() { # JDK_PACKAGE COMMAND...
 missing=
 find_jdk || missing="$missing jdk"
 have mvn || missing="$missing maven"
-if [ $long = yes ]; then
+if [ $tests != short ]; then
   have tmux || missing="$missing tmux"
   [ "$(uname -s)" != Linux ] || have ip || [ -x /usr/sbin/ip ] || missing="$missing iproute2"
   have zsh || missing="$missing zsh"
@@ -179,7 +181,7 @@ missing=${missing# }
 if [ -n "$missing" ]; then
   if [ "$(uname -s)" = Darwin ]; then
     command='brew install openjdk@17 maven'
-    [ $long = no ] || command="$command tmux python3 redis node coreutils; brew install --cask chromium"
+    [ $tests = short ] || command="$command tmux python3 redis node coreutils; brew install --cask chromium"
     fail "missing: $missing; install them with: $command"
   fi
   find_root_command || fail "missing: $missing; run this as root, or install them yourself"
@@ -197,11 +199,11 @@ if [ -n "$missing" ]; then
   have mvn || fail "no mvn on PATH, even after installing maven"
 fi
 
-# Prints Maven's output. Without --long, prints only a line for each module.
+# Prints Maven's output. For the short set, prints only a line for each module.
 show_progress() {
   while IFS= read -r line; do
-    case $long$line in
-      yes*) printf '%s\n' "$line" ;;
+    case $tests$line in
+      ci* | soak*) printf '%s\n' "$line" ;;
       *'] Building kvctl '[a-z]*)
         module=${line#*Building kvctl }
         info "building and testing ${module%% *}"
@@ -214,7 +216,7 @@ show_progress() {
 run_tests() {
   log=target/test.log
   mkdir -p target
-  rm -f $log.passed
+  rm -rf $log.passed ./*/target/*-reports ./*/*/target/*-reports
   start=$(date +%s)
   { mvn -B verify "$@" 2>&1 && : >$log.passed; } | tee $log | show_progress
   seconds=$(($(date +%s) - start))
@@ -222,7 +224,13 @@ run_tests() {
   counts=$(awk '/^\[[A-Z]+\] Tests run: .*Skipped: [0-9]+$/ { all += $4; failed += $6 + $8; skipped += $10 }
     END { printf "%d tests passed, %d failed and %d were skipped", all - failed - skipped, failed, skipped }' $log)
   summary="$counts in $((seconds / 60)) min $((seconds % 60)) s; the output is in $log"
-  if [ ! -e $log.passed ]; then
+  if [ $tests != short ]; then
+    info "the slowest test classes:"
+    awk '/Tests run: .* -- in / { time[$NF] += $13 } END { for (name in time) printf "%6d s  %s\n", time[name], name }' $log |
+      sort -rn | head -n 20
+  fi
+  # Maven logs an error for each failure that it ignores, including a test process that crashes.
+  if [ ! -e $log.passed ] || grep -qE '^\[ERROR\] (Tests run:|There .*(fail|fork)|Crashed tests)' $log; then
     # Maven's launcher reports its own failures without a log level.
     { grep -E '^\[(ERROR|FATAL)\] .' $log || cat $log; } | sed '/Failed to execute goal/q' | tail -n 20 | cut -c 1-300 >&2
     fail "the build failed: $summary"
@@ -237,11 +245,12 @@ install_wine() {
   have wine || { have apt-get && find_root_command && apt_install; }
 }
 
-if [ $long = yes ]; then
+if [ $tests != short ]; then
   install_wine || info "skipping the tests under Wine, which need x86-64 Linux, Wine and micromamba"
   .ci/check-js
   .ci/check --all
-  run_tests -Dkvctl.tests=ci
+  # Maven continues after failed tests, so that all modules report theirs.
+  run_tests -Dkvctl.tests=$tests -Dmaven.test.failure.ignore
 elif [ "$mode" = test ]; then
   run_tests -Dmaven.javadoc.skip -pl cli -am
 fi

@@ -11,8 +11,11 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # The upgrade test builds the previous release.
+      - uses: mamba-org/setup-micromamba@v2 # It installs the JDK for the tests under Wine.
       # The tests on network namespaces need root.
-      - run: sudo --preserve-env env "PATH=$PATH" ./install.sh --test --long
+      - run: sudo --preserve-env env "PATH=$PATH" .ci/run
       - name: Collect the executable, the in-browser simulator and the Java libraries
         run: |
           sudo chown -R "$USER" .
