@@ -9,6 +9,7 @@ import kvctl.cli.BuildArtifacts;
 
 /** Provides the executables of earlier releases, which it builds from the Git history. */
 final class OldRelease {
+
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
 
     private OldRelease() {}
@@ -27,7 +28,9 @@ final class OldRelease {
         if (!Files.exists(command)) {
             String archive = "git -C \"$0\" archive -o \"$PWD/sources.tar\" " + commit;
             assumeTrue(runShell(directory, archive) == 0, "the sources have no history with " + commit);
-            assertThat(runShell(directory, "tar -xf sources.tar && mvn -B -q -DskipTests package"))
+            assertThat(runShell(
+                            directory,
+                            "tar -xf sources.tar && mvn -B -q -DskipTests -Dmaven.javadoc.skip package -pl cli -am"))
                     .as("see %s/log", directory)
                     .isZero();
         }

@@ -336,21 +336,13 @@ final class OperationsGuideIT {
             List<SequenceAppender> writers = IntStream.range(0, 2)
                     .mapToObj(i -> SequenceAppender.start(client, "load" + clientCount + "-" + i, PAUSE_MS))
                     .toList();
-            awaitWrites(writers);
+            writers.forEach(SequenceAppender::awaitNextAppend);
             runNextCommandBlock(expectedText);
-            awaitWrites(writers);
+            writers.forEach(SequenceAppender::awaitNextAppend);
             for (SequenceAppender writer : writers) {
                 writer.stopAndVerify();
                 written.put(writer.key(), client.get(writer.key()));
             }
-        }
-    }
-
-    private static void awaitWrites(List<SequenceAppender> writers) {
-        for (SequenceAppender writer : writers) {
-            int before = writer.acknowledgedCount();
-            await().atMost(Duration.ofMinutes(2))
-                    .until(() -> writer.acknowledgedCount() > before || writer.hasFailed());
         }
     }
 

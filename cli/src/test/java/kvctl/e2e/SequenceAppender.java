@@ -2,6 +2,7 @@ package kvctl.e2e;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -71,6 +72,12 @@ final class SequenceAppender {
     /** Returns the longest time between two acknowledgements, including the pause between appends. */
     synchronized long longestGapMs() {
         return TimeUnit.NANOSECONDS.toMillis(longestGapNanos);
+    }
+
+    /** Waits until one more append has been acknowledged or has failed. */
+    void awaitNextAppend() {
+        int before = acknowledgedCount();
+        await().until(() -> acknowledgedCount() > before || hasFailed());
     }
 
     /** Returns whether an append has failed. */

@@ -22,14 +22,12 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Migrates a shard and copies replicas in both directions between nodes of release {@value #OLD_COMMIT} and of this
- * build, with a round trip that makes chunks grow. That release is built from the Git history unless
+ * Runs nodes of the previous release and of this build in one cluster. That release is built from the Git history unless
  * {@code -Dkvctl.previous=FILE} gives the path of its executable.
  */
-@Tag("soak")
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
-final class MixedReleaseTransferIT {
-    private static final String OLD_COMMIT = "6df877c9";
+final class PreviousReleaseIT {
+    private static final String OLD_COMMIT = "e324afd5";
 
     /** Each group gets enough writes to compact its log, so that a new replica needs a snapshot. */
     private static final int KEYS = 24_000;
@@ -41,9 +39,12 @@ final class MixedReleaseTransferIT {
     private KvctlRunner old;
 
     @BeforeEach
-    void startMixedCluster() throws Exception {
+    void createRunners() throws Exception {
         current = new KvctlRunner(home);
         old = new KvctlRunner(home, OldRelease.findOrBuild(OLD_COMMIT, "kvctl.previous"), BuildArtifacts.cdsCacheDir());
+    }
+
+    private void startMixedCluster() throws Exception {
         Path topology = Files.writeString(home.resolve("mixed.yaml"), """
                 cluster: mixed
                 base_port: %d
@@ -65,10 +66,12 @@ final class MixedReleaseTransferIT {
         return kvctl.run(command.split(" ")).assertSuccess().out();
     }
 
-    private List<String> fetchNodeVersions() {
+    /** Returns for each node whether it runs the previous release. */
+    private List<Boolean> findOldNodes(int nodeCount) {
         try (KvClient client = KvctlRunner.newClient(current.basePort())) {
-            return IntStream.rangeClosed(1, 4)
+            return IntStream.rangeClosed(1, nodeCount)
                     .mapToObj(id -> client.await(client.admin().versionAsync(id, Duration.ofSeconds(60))))
+                    .map(version -> version.contains(OLD_COMMIT))
                     .toList();
         }
     }
@@ -85,10 +88,36 @@ final class MixedReleaseTransferIT {
     }
 
     @Test
+    void rollingUpgradeAndRollbackUnderLoadLoseNoWriteAndFailNoRequest() throws Exception {
+        run(old, "cluster up --detach --wait 120s --base-port " + current.basePort());
+        assertThat(findOldNodes(3)).containsOnly(true);
+        try (KvClient client = KvctlRunner.newClient(current.basePort())) {
+            List<SequenceAppender> writers = IntStream.range(0, 8)
+                    .mapToObj(i -> SequenceAppender.start(client, "log" + i, 50))
+                    .toList();
+            writers.forEach(SequenceAppender::awaitNextAppend);
+
+            run(current, "cluster restart --wait 120s");
+            assertThat(findOldNodes(3)).containsOnly(false);
+            run(old, "put city Delhi --ttl 1h");
+            run(current, "leave g2 --wait");
+            writers.forEach(SequenceAppender::awaitNextAppend);
+
+            run(old, "cluster restart --wait 120s");
+            assertThat(findOldNodes(3)).containsOnly(true);
+            writers.forEach(SequenceAppender::awaitNextAppend);
+            writers.forEach(SequenceAppender::stopAndVerify);
+        }
+        assertThat(run(current, "get city")).isEqualTo("Delhi");
+        run(old, "cluster verify");
+    }
+
+    /** The round trip is long enough to make the chunks grow. */
+    @Tag("soak")
+    @Test
     void shardsAndReplicasMoveBetweenReleasesInBothDirections() throws Exception {
-        assertThat(fetchNodeVersions())
-                .extracting(version -> version.contains(OLD_COMMIT))
-                .containsExactly(true, true, false, false);
+        startMixedCluster();
+        assertThat(findOldNodes(4)).containsExactly(true, true, false, false);
         run(current, "bench --fill --value-size 200 --clients 256 --keys " + KEYS);
         List<String> rows = run(old, "export --no-header").lines().toList();
         assertThat(rows).hasSize(KEYS);
