@@ -305,6 +305,7 @@
             <properties>
               <!-- A test that hangs fails with a thread dump instead of blocking the build. -->
               <configurationParameters>
+                junit.jupiter.extensions.autodetection.enabled = true
                 junit.jupiter.execution.timeout.default = 15 m
                 junit.jupiter.execution.timeout.mode = disabled_on_debug
                 junit.jupiter.execution.timeout.threaddump.enabled = true
@@ -323,6 +324,7 @@
             <trimStackTrace>false</trimStackTrace>
             <properties>
               <configurationParameters>
+                junit.jupiter.extensions.autodetection.enabled = true
                 junit.jupiter.execution.timeout.default = 15 m
                 junit.jupiter.execution.timeout.mode = disabled_on_debug
                 junit.jupiter.execution.timeout.threaddump.enabled = true

@@ -330,8 +330,6 @@
           <systemPropertyVariables>
             <kvctl.jar>${project.build.directory}/kvctl.jar</kvctl.jar>
             <kvctl.command>${project.build.directory}/kvctl</kvctl.command>
-            <!-- Enables the CpuTimeReport extension from the test jar of the node module. -->
-            <junit.jupiter.extensions.autodetection.enabled>true</junit.jupiter.extensions.autodetection.enabled>
           </systemPropertyVariables>
           <environmentVariables>
             <!-- Keeps the class data sharing archives out of the developer's home directory. -->

@@ -129,6 +129,7 @@
                 <include>kvctl/node/mutants/**</include>
                 <include>kvctl/Chromium*</include>
                 <include>kvctl/CpuTimeReport*</include>
+                <include>kvctl/DefaultAwaitTimeout*</include>
                 <include>kvctl/ReleasedNames*</include>
                 <include>META-INF/services/*</include>
               </includes>

@@ -9,7 +9,6 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
  * JUnit extension that prints the CPU time and elapsed time of each test class, so that slow classes are visible in the build log.
- * It is active in modules that set {@code junit.jupiter.extensions.autodetection.enabled}.
  *
  * <p>The CPU time includes child processes that have exited. It is less sensitive to a busy machine than the elapsed time.
  */

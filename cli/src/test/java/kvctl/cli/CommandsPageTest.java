@@ -29,7 +29,7 @@ import picocli.CommandLine.Model.PositionalParamSpec;
  */
 final class CommandsPageTest {
     private static final Path PAGE = Path.of("docs/commands.md");
-    private static final String REGENERATE_PROPERTY = "kvctl.write";
+    private static final String REGENERATE_PROPERTY = "kvctl.rewrite";
 
     private final StringBuilder page = new StringBuilder();
     private final Map<String, String> firstCommandByDescription = new HashMap<>();

@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.FieldSource;
  */
 @Tag("ci")
 final class MultiWriteOutcomeTest {
-    private static final int SEEDS = Integer.getInteger("seeds", 20);
+    private static final int SEEDS = Integer.getInteger("kvctl.seeds", 20);
     private static final int KEYS = 8;
     private static final long MAX_COMMAND_MS = 70_000;
     private static final int MAX_CRASH_DELAY_MS = 150;

@@ -20,6 +20,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs the example scripts that each demonstrate one kind of fault, one after another on the same cluster. */
 final class FaultScriptsIT {
+    private static final FaultScript CLOCK_SCRIPT = FaultScript.forFileName("clocks.kv");
+
     @TempDir
     static Path temp;
 
@@ -56,7 +58,7 @@ final class FaultScriptsIT {
     @Tag("short")
     @Test
     void C8_clockJumpsAndDriftCauseNoLostWritesOrStaleReads() throws Exception {
-        scriptSucceedsAndHealsItsFaults(FaultScript.forFileName("clocks.kv"));
+        scriptSucceedsAndHealsItsFaults(CLOCK_SCRIPT);
     }
 
     /**
@@ -81,6 +83,8 @@ final class FaultScriptsIT {
     }
 
     static Stream<FaultScript> scripts() throws IOException {
-        return FaultScript.listAll().stream().filter(script -> TestSet.IS_SOAK || script.runsOnRealProcessesInCi());
+        return FaultScript.listAll().stream()
+                .filter(script -> TestSet.IS_SOAK || script.runsOnRealProcessesInCi())
+                .filter(script -> !script.equals(CLOCK_SCRIPT));
     }
 }

@@ -9,6 +9,7 @@ import java.util.stream.LongStream;
 import kvctl.cli.TopologyGenerator;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
+import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -36,7 +37,7 @@ final class GeneratedTopologyChangeIT {
     }
 
     static LongStream seeds() {
-        return LongStream.rangeClosed(1, Long.getLong("kvctl.apply.seeds", 1));
+        return SeedRange.fromProperties(System.getProperties(), 1).seeds();
     }
 
     @ParameterizedTest(name = "seed {0}")

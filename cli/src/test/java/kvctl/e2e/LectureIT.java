@@ -1,5 +1,6 @@
 package kvctl.e2e;
 
+import static kvctl.TestSet.IS_SOAK;
 import static kvctl.e2e.BrowserPage.buttonLookupScript;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -12,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import kvctl.Chromium;
 import kvctl.cli.ui.lesson.Lesson;
 import org.junit.jupiter.api.AfterAll;
@@ -22,13 +24,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Walks through every step of the lessons in the web UI, at the size of a projector, on one cluster. Ordinary builds
- * run one lesson of each lecture; long rounds run both lectures completely.
+ * Walks through every step of the lessons in the web UI, at the size of a projector, on one cluster.
  *
  * <p>{@code -Dkvctl.screenshots=DIR} saves a picture of every question, result and takeaway, and checks its layout.
  * {@code -Dkvctl.lessons=A,B} selects lessons, and {@code -Dkvctl.topology=class.yaml} selects another topology from
@@ -158,9 +158,13 @@ final class LectureIT {
         inspectSlide(name + "-takeaway");
     }
 
+    static List<String> migrationLessons() {
+        return IS_SOAK ? List.of("move", "handover") : List.of("handover");
+    }
+
     /** Odd steps are restored with the button, and even ones by continuing. */
     @ParameterizedTest
-    @ValueSource(strings = {"move", "handover"})
+    @MethodSource("migrationLessons")
     void lessonSurvivesKillMendAndBackAtEveryStep(String name) throws Exception {
         Lesson lesson = begin(name);
         for (int step = 1; step <= lesson.steps().size(); step++) {
@@ -192,14 +196,16 @@ final class LectureIT {
         awaitPrompt("done");
     }
 
+    static Stream<Arguments> picturesOfQuestions() {
+        return Stream.of(
+                        Arguments.of("minority", "0 dead, 0 cut; 0 dead, 2 cut; 0 dead, 2 cut"),
+                        Arguments.of("handover", "0 dead, freeze; 1 dead, freeze"))
+                .limit(IS_SOAK ? 2 : 1);
+    }
+
     /** Kills a leader after each step and continues at once. The next question must have its own picture again. */
     @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            value = {
-                "minority | 0 dead, 0 cut; 0 dead, 2 cut; 0 dead, 2 cut",
-                "handover | 0 dead, freeze; 1 dead, freeze"
-            })
+    @MethodSource("picturesOfQuestions")
     void nextQuestionIsAskedAfterExperimentIsUndone(String name, String picturesOfQuestions) throws Exception {
         Lesson lesson = begin(name);
         List<String> pictures = List.of(picturesOfQuestions.split("; "));
@@ -259,6 +265,7 @@ final class LectureIT {
     }
 
     @Test
+    @Tag("soak")
     void shardingLectureCompletesInTerminal() throws Exception {
         assertThat(kvctl.run("lesson", "sharding", "--auto")
                         .assertSuccess()

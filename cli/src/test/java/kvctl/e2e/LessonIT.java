@@ -1,6 +1,7 @@
 package kvctl.e2e;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static kvctl.TestSet.IS_SOAK;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -69,33 +70,37 @@ final class LessonIT {
     }
 
     @Test
-    void ctrlCStopsCurrentCommandAndRestoresCluster() throws Exception {
-        KvctlRunner.CommandResult result = runAndInterruptLesson();
-        while (result.out().contains("The answer is ")) { // Retry if the command finished before the signal arrived.
-            result = runAndInterruptLesson();
-        }
-        assertThat(result.assertExitCode(130).out()).doesNotContain("A leader needs two of three");
-        assertThat(kvctl.run("cluster", "status", "--no-header").assertSuccess().out())
-                .doesNotContain("killed");
-        assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
-    }
+    void ctrlCStopsCurrentCommandAndRestoresCluster(@TempDir Path temp) throws Exception {
+        // Without a majority, the read lasts until the signal arrives.
+        Path file = Files.writeString(temp.resolve("blocked.lesson"), """
+                == blocked: A read that waits
+                The majority is lost.
+                $ cut {half}-{rest}
+                $ kill {leader}
+                $ get {key} --timeout 10m => exit 5
 
-    private KvctlRunner.CommandResult runAndInterruptLesson() throws Exception {
-        // If the Maven build runs in the background, it ignores SIGINT, and its child processes inherit that. Restore
-        // the default handling for the lesson.
+                The read has ended.
+                """);
+        // A build in the background ignores SIGINT, and its child processes would inherit that.
         KvctlRunner.RunningCommand lesson = kvctl.withHomeAndEnvironment(
                         "", List.of("env", "--default-signal=INT"), Map.of())
-                .startCommand("lesson", "nobody-wins", "--auto");
+                .startCommand("lesson", file.toString(), "--auto");
         try {
-            await().atMost(2, TimeUnit.MINUTES)
-                    .until(() -> Files.readString(lesson.out()).contains("get lesson --timeout 3s"));
+            await().until(() -> Files.readString(lesson.out()).contains("--timeout 10m")
+                    || !lesson.process().isAlive());
             new ProcessBuilder("kill", "-INT", "" + lesson.process().pid())
                     .start()
                     .waitFor();
-            return lesson.awaitExit();
+            await().until(() -> !lesson.process().isAlive());
+            assertThat(lesson.awaitExit().assertExitCode(130).out())
+                    .contains("\tkilled\t")
+                    .doesNotContain("The read has ended.");
         } finally {
             lesson.process().destroyForcibly();
         }
+        assertThat(kvctl.run("cluster", "status", "--no-header").assertSuccess().out())
+                .doesNotContain("killed");
+        assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
     }
 
     /** Returns the total number of snapshots that the nodes have received from their leaders since they started. */
@@ -135,11 +140,7 @@ final class LessonIT {
                 .toList();
     }
 
-    /**
-     * Ordinary builds run only three lessons on real processes in this test. {@code -Dkvctl.tests=ci} runs all
-     * lessons that work on any cluster, adding those that {@code ReplayableSimulationTest} runs in virtual time, those
-     * that other tests in this class use, and the lesson "behind", which makes 13,000 writes.
-     */
+    /** {@link LectureIT} runs every lesson, so CI repeats only two here, which use a lock and many keys. */
     @Test
     void lessonsCompleteOnTwoGroupsAndLeaveExistingKeysUnchanged() throws Exception {
         for (String key : List.of("lesson", "{lesson.tmp1}:lock", "lesson.tmp1:0001", "check:1042")) {
@@ -150,7 +151,7 @@ final class LessonIT {
         List<String> lessons = new ArrayList<>(readLessonNames(LECTURE));
         lessons.remove("figure-8"); // It needs five nodes.
         lessons.addAll(List.of("locate", "move", "handover", "hot-key"));
-        for (String lesson : lessons) {
+        for (String lesson : IS_SOAK ? lessons : List.of("lock", "move")) {
             assertThat(kvctl.run("lesson", lesson, "--auto").assertSuccess().out())
                     .doesNotContainPattern(UNRESOLVED_PLACEHOLDER)
                     .contains("\nThe answer is ", "\nTakeaway: ");
@@ -238,6 +239,7 @@ final class LessonIT {
         }
     }
 
+    /** CI runs only the lesson that needs five nodes, which {@link LectureIT} omits. */
     @Test
     void lectureCompletesInSlowMotionDespiteLeftoverFaults(@TempDir Path temp) throws Exception {
         KvctlRunner teacher = new KvctlRunner(temp.resolve("home"));
@@ -249,8 +251,8 @@ final class LessonIT {
                     "-f",
                     Files.writeString(temp.resolve("class.yaml"), topology).toString());
             teacher.run("-e", "slow", "-e", "cut n1-n2", "-e", "pause n3").assertSuccess();
-            String output =
-                    teacher.run("-f", LECTURE.toString()).assertSuccess().out();
+            Path script = IS_SOAK ? LECTURE : Files.writeString(temp.resolve("one.kv"), "lesson figure-8\n");
+            String output = teacher.run("-f", script.toString()).assertSuccess().out();
             assertThat(output)
                     .startsWith("The cluster is not ready for a lesson: n3 does not respond. Repairing it first");
             assertThat(output)
@@ -261,10 +263,12 @@ final class LessonIT {
                             .matcher(output)
                             .results())
                     .as("one answer per question")
-                    .hasSize(33);
-            assertThat(countReceivedSnapshots(teacher.clusterDir("class")))
-                    .as("snapshots sent in lesson 'behind'")
-                    .isPositive();
+                    .hasSize(IS_SOAK ? 33 : 3);
+            if (IS_SOAK) {
+                assertThat(countReceivedSnapshots(teacher.clusterDir("class")))
+                        .as("snapshots sent in lesson 'behind'")
+                        .isPositive();
+            }
             assertThat(teacher.run("faults", "--no-header")
                             .assertSuccess()
                             .out()

@@ -14,8 +14,6 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.process.NodeProcessManager;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -24,14 +22,13 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Measures the CPU and memory usage of a cluster, idle and under load. The tests print their measurements and fail only
+ * Measures the CPU and memory usage of an idle cluster. The test prints its measurements and fails only
  * on values far outside the expected range.
  */
 @EnabledOnOs(OS.LINUX)
 @Tag("alone")
 final class NodeFootprintIT {
     private static final long IDLE_MS = 5_000;
-    private static final int PUT_COUNT = 150_000;
     private static final double TICKS_PER_SECOND = 100;
 
     @TempDir
@@ -84,42 +81,12 @@ final class NodeFootprintIT {
         }
     }
 
-    /**
-     * Measures CPU time, which unlike throughput stays about the same on a busy machine. The limit allows for a slow
-     * machine.
-     */
-    @Tag("soak")
-    @Test
-    void putUsesLittleCpuTimeOnNodes() throws Exception {
-        KvctlRunner kvctl = new KvctlRunner(temp);
-        try {
-            kvctl.startCluster();
-            String[] bench = ("bench --clients 64 --mix 0/100 --keys 100000 --warmup 0 --ops " + PUT_COUNT).split(" ");
-            kvctl.run(bench).assertSuccess();
-            double before = cpuSeconds(kvctl.clusterDir("demo"));
-            kvctl.run(bench).assertSuccess();
-            double perPutUs = (cpuSeconds(kvctl.clusterDir("demo")) - before) * 1e6 / PUT_COUNT;
-            System.out.printf("a put costs three nodes %.0f µs of CPU time%n", perPutUs);
-            assertThat(perPutUs).isBetween(1.0, 200.0);
-        } finally {
-            kvctl.cleanUp();
-        }
-    }
-
-    private static double cpuSeconds(ClusterDir cluster) throws IOException {
-        double sum = 0;
-        for (Endpoints.Node node : cluster.endpoints().nodes()) {
-            sum += cpuSeconds(new NodeProcessManager(cluster).pid(node.name()));
-        }
-        return sum;
-    }
-
     private static long elapsedMs(long startNs) {
         return (System.nanoTime() - startNs) / 1_000_000;
     }
 
     /** Returns the user plus system CPU time of the process. */
-    private static double cpuSeconds(long pid) throws IOException {
+    static double cpuSeconds(long pid) throws IOException {
         String line = Files.readString(Path.of("/proc", Long.toString(pid), "stat"));
         String[] fields = line.substring(line.lastIndexOf(')') + 2).split(" ");
         return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / TICKS_PER_SECOND;

@@ -1,5 +1,6 @@
 package kvctl.e2e;
 
+import static kvctl.TestSet.IS_SOAK;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -45,6 +46,7 @@ final class PlatformsIT {
         assertAllPassed(run(Path.of("."), command));
     }
 
+    /** The session stores and recovers data, so only the soak set adds the unit tests of the storage. */
     @Test
     void sessionAndStorageTestsPassUnderWine() throws Exception {
         assumeTrue(
@@ -65,7 +67,9 @@ final class PlatformsIT {
                         drive.resolve(name), Path.of("..", name).toRealPath());
             }
             assertAllPassed(runUnderWine(drive.resolve("cli"), "none", PortableSessionIT.class.getName()));
-            assertAllPassed(runUnderWine(drive.resolve("storage"), "slow|long|full", "kvctl.storage"));
+            if (IS_SOAK) {
+                assertAllPassed(runUnderWine(drive.resolve("storage"), "ci|soak", "kvctl.storage"));
+            }
         } finally {
             run(temp, List.of("wineserver", "-k")); // This ends only the processes of the test's prefix.
             run(temp, List.of("wineserver", "-w"));
@@ -92,7 +96,6 @@ final class PlatformsIT {
                 "-XX:+UseSerialGC",
                 "-Xmx768m",
                 "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED",
-                "-Dquick=true",
                 "-Dkvctl.fork=" + KvctlRunner.FORK_NUMBER,
                 "-Dkvctl.command=" + drive + BuildArtifacts.COMMAND,
                 "-Dkvctl.jar=" + drive + BuildArtifacts.JAR,

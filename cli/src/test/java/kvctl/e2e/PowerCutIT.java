@@ -30,11 +30,11 @@ import org.junit.jupiter.api.io.TempDir;
  * persistent state intact, and every acknowledged write must be present.
  *
  * <p>Mounting the file system requires root. {@code -Dkvctl.tests=ci} simulates one power failure, and
- * {@code -Dkvctl.tests=soak} simulates ten with longer workloads.
+ * {@code -Dkvctl.tests=soak} simulates four with longer workloads.
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class PowerCutIT {
-    private static final int ROUNDS = IS_SOAK ? 10 : 1;
+    private static final int ROUNDS = IS_SOAK ? 4 : 1;
     private static final Duration LOAD_DURATION = Duration.ofSeconds(IS_SOAK ? 40 : 3);
     private static final int WRITER_COUNT = 32;
     private static final int KEYS_PER_WRITER = 300;

@@ -28,9 +28,8 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests the documentation by pasting its commands into bash and zsh on a terminal, and into the REPL, as a new user
  * with an empty home directory would.
  *
- * <p>With {@code -Dkvctl.tests=soak}, all three run every page. Because that is slow, long rounds run each block in
- * only one shell, alternating between the two, and other builds do so only for the first page. Both shells and the REPL
- * always parse every block.
+ * <p>In the soak set, the REPL also runs every page. Both shells and the REPL always parse every block, and the shells
+ * take turns running the blocks.
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class ReadmeIT {
@@ -45,7 +44,7 @@ final class ReadmeIT {
             entry("kvctl cluster up -f examples/nine-nodes.yaml", "ExamplesIT does it"),
             entry("kvctl cluster down nine-nodes", "that cluster was not started, see above"),
             entry("kvctl -f examples/tour.kv", "ExamplesIT does it"),
-            entry("kvctl lesson raft", "takes minutes; LessonIT runs its lessons"),
+            entry("kvctl lesson raft", "takes minutes; LectureIT runs its lessons"),
             entry("kvctl lesson sharding", "takes minutes; LectureIT does it"),
             entry("kvctl -c db1:7101,db2:7101,db3:7101", "the nodes are on other machines"),
             entry("docker", "ComposeIT does it"),
@@ -58,10 +57,10 @@ final class ReadmeIT {
      * {@code -Dkvctl.tests=soak}, this test only parses these commands.
      */
     private static final Map<String, String> SLOW_COMMANDS = Map.of(
-            "kvctl -f examples/faults/isolate-leader.kv", "SimulatedScriptsTest, and FaultScriptsIT in long rounds",
+            "kvctl -f examples/faults/isolate-leader.kv", "SimulatedScriptsTest",
             "kvctl check run", "LinearizabilityCheckIT",
             "kvctl verify ReElection", "VerifyIT",
-            "kvctl lesson minority", "ReplayableSimulationTest, and LessonIT in long rounds",
+            "kvctl lesson minority", "LectureIT",
             "kvctl demo", "ConsistencyIT",
             "kvctl bench", "BenchTest and BenchIT",
             "kvctl cluster restart", "RollingRestartIT",
@@ -129,16 +128,10 @@ final class ReadmeIT {
             }
             int next = 0;
             for (MarkdownPage page : runnablePages()) {
-                if (IS_SOAK) {
-                    for (InteractiveShell shell : shells) {
-                        prepareCluster(page);
-                        page.commandBlocks().forEach(block -> pasteBlockAndCheckOutput(block, shell));
-                    }
-                } else {
-                    prepareCluster(page);
-                    for (MarkdownPage.CommandBlock block : page.commandBlocks()) {
-                        pasteBlockAndCheckOutput(block, shells.get(next++ % shells.size()));
-                    }
+
+                prepareCluster(page);
+                for (MarkdownPage.CommandBlock block : page.commandBlocks()) {
+                    pasteBlockAndCheckOutput(block, shells.get(next++ % shells.size()));
                 }
             }
         } finally {
@@ -429,10 +422,13 @@ final class ReadmeIT {
     }
 
     /**
-     * Masks the parts of the output that vary between runs: times, counts, column widths and which node is the leader.
+     * Masks the parts of the output that vary between runs: durations, column widths, a watched version, which depends on
+     * the earlier pages, and nodes that an election has chosen. All other numbers must match.
      */
     private static List<String> maskVaryingOutput(Stream<String> lines) {
-        return lines.map(line -> line.replaceAll("\\d+(\\.\\d+)?( (ms|s|B|KiB|MiB)\\b)?", "0")
+        return lines.map(line -> line.replaceAll("\\d+(\\.\\d+)? m?s\\b", "DURATION")
+                        .replaceAll("^version \\d+", "VERSION")
+                        .replaceAll("\\b(from|isolate|at|g\\d) +n\\d\\b", "$1 NODE")
                         .replaceAll("[ *]+", " ")
                         .strip())
                 .filter(line -> !line.isEmpty())

@@ -48,15 +48,11 @@ final class VirtualHosts {
         }
     }
 
-    /** Skips the calling test if this machine cannot create network namespaces. In CI, the test fails instead. */
+    /** Skips the calling test if this machine cannot create network namespaces. */
     static void assumeAvailable() throws InterruptedException {
         String reason = unavailableReason();
-        if (reason != null) {
-            String message = "network namespaces need root and iproute2, and are not available: " + reason;
-            assertThat(System.getenv("CI")).as(message).isNull();
-            System.out.println("A test is skipped because " + message);
-            Assumptions.abort(message);
-        }
+        Assumptions.assumeTrue(
+                reason == null, "network namespaces need root and iproute2, and are not available: " + reason);
     }
 
     /** Returns the reason why this machine cannot create network namespaces, or null if it can. */

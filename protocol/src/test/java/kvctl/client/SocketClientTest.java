@@ -290,7 +290,7 @@ class SocketClientTest {
         client.await(client.admin().shardMapAsync());
         CompletableFuture<Result> write = client.putAsync(utf8("a"), utf8("1"));
         CompletableFuture<Result> read = client.getAsync(utf8("a"));
-        org.awaitility.Awaitility.await().until(() -> client.inFlight() == 2);
+        org.awaitility.Awaitility.await().atMost(Duration.ofMinutes(2)).until(() -> client.inFlight() == 2);
         client.close();
         KvException readFailure = catchThrowableOfType(KvException.class, () -> client.await(read));
         assertThat(readFailure.code()).isEqualTo(KvException.Code.CLOSED);

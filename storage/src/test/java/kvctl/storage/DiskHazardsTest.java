@@ -292,8 +292,9 @@ class DiskHazardsTest extends DiskFixture {
         });
         assertThatThrownBy(files::syncDirectory).isInstanceOf(IllegalStateException.class);
         files.setFaultHook(call -> {});
-        await().untilAsserted(() ->
-                assertThatThrownBy(() -> storage.runMaintenance(0)).isInstanceOf(StorageException.class));
+        await().atMost(Duration.ofMinutes(2))
+                .untilAsserted(() ->
+                        assertThatThrownBy(() -> storage.runMaintenance(0)).isInstanceOf(StorageException.class));
         assertThatThrownBy(() -> storage.save(updateWithEntries(1, entries(2, 2, 1))))
                 .isInstanceOf(StorageException.class);
     }

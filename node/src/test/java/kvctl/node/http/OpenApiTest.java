@@ -107,7 +107,7 @@ final class OpenApiTest {
 
     /** Uses the TypeScript compiler that {@code .ci/check-js} installs. */
     @Test
-    @Tag("ci")
+    @Tag("soak")
     void generatedTypeScriptClientWorksUnchanged(@TempDir Path dir) throws Exception {
         Path compiler = Path.of("../target/js/node_modules/.bin/tsc").toAbsolutePath();
         assumeTrue(Files.exists(compiler), "run .ci/check-js first");

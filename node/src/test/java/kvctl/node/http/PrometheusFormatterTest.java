@@ -99,11 +99,11 @@ final class PrometheusFormatterTest {
     @Test
     void outputMatchesGoldenFile() throws Exception {
         Path golden = Path.of("src/test/resources/kvctl/node/http/metrics.txt");
-        if (Boolean.getBoolean("kvctl.write")) {
+        if (Boolean.getBoolean("kvctl.rewrite")) {
             Files.writeString(golden, formatExampleMetrics());
         }
         assertThat(formatExampleMetrics())
-                .as("-Dkvctl.write=true regenerates the golden file")
+                .as("-Dkvctl.rewrite=true regenerates the golden file")
                 .isEqualTo(Files.readString(golden));
     }
 

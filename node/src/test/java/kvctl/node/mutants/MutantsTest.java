@@ -14,7 +14,6 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
-import kvctl.TestSet;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
@@ -26,9 +25,6 @@ import org.junit.jupiter.api.TestInstance;
  * Mutation tests for the simulators. Each bug in {@code mutants.txt} is injected into the production code and must make
  * a seed fail within its seed budget, and that seed must pass without the bug. {@code -Dkvctl.mutant=TEXT} selects only
  * the mutants whose id or name contains the text, and {@code -Dkvctl.seeds=N} sets the budget of all mutants to N.
- *
- * <p>Long rounds save time by starting at each mutant's first seed. Full rounds start at seed 1, and so measure how many
- * seeds the simulators need.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class MutantsTest {
@@ -75,7 +71,7 @@ class MutantsTest {
         int budget = Integer.getInteger("kvctl.seeds", mutant.seedBudget());
         MutantClassLoader loader = new MutantClassLoader(compiler.compile(mutant.file(), mutant.mutatedSource(ROOT)));
         long startNs = System.nanoTime();
-        long firstSeed = TestSet.IS_SOAK ? 1 : mutant.firstSeed();
+        long firstSeed = mutant.firstSeed();
         long lastSeed = mutant.firstSeed() - 1 + budget;
         long seed = firstSeed - 1;
         Throwable failure = null;

@@ -54,6 +54,20 @@ class ClusterSeedsTest {
         }
     }
 
+    /** Searches other seeds in every run. A failure prints the command that replays its seed. */
+    @Test
+    @Tag("soak")
+    void newSeedsSatisfyAllProperties() {
+        SeedRange range = new SeedRange(System.currentTimeMillis(), 300);
+        System.out.println("cluster simulator: " + range);
+        List<SeedResult> outcomes = range.seeds()
+                .mapToObj(seed -> ClusterSimulationRun.RunOptions.of(seed, ClusterSize.RANDOM)
+                        .withTxnWorkload(seed % 5 == 0))
+                .map(options -> ClusterSimulationRun.run(options, new FaultCoverage()))
+                .toList();
+        assertThat(SeedResults.formatFailures(outcomes)).isEmpty();
+    }
+
     @Test
     @Tag("ci")
     void shardsMigrateUnderFaultsOnRing() {

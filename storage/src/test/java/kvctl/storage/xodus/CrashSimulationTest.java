@@ -11,22 +11,19 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.LongFunction;
-import java.util.stream.LongStream;
 import kvctl.TestSet;
+import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Runs seeds of the {@link CrashSimulation}. {@code -Dkvctl.crash.firstSeed=N} and {@code -Dkvctl.crash.seeds=COUNT}
- * select other seeds, and {@code -Dkvctl.crash.fullSizeSeeds=COUNT} sets how many of them also run with full-size files.
+ * Runs seeds of the {@link CrashSimulation}. See {@link SeedRange#fromProperties} for how to select other seeds.
  */
 class CrashSimulationTest {
-    private static final long FIRST_SEED = Long.getLong("kvctl.crash.firstSeed", 1);
-    private static final int SEEDS = Integer.getInteger("kvctl.crash.seeds", TestSet.IS_SHORT ? 20 : 300);
-    private static final int FULL_SIZE_SEEDS =
-            Integer.getInteger("kvctl.crash.fullSizeSeeds", TestSet.IS_SHORT ? 1 : 3);
+    private static final SeedRange SEEDS = SeedRange.fromProperties(System.getProperties(), 300);
+    private static final int FULL_SIZE_SEEDS = TestSet.IS_SOAK ? 3 : 1;
 
     private static final int THREADS = 2;
 
@@ -80,7 +77,7 @@ class CrashSimulationTest {
         Map<String, Integer> events = new TreeMap<>();
         ExecutorService threads = Executors.newFixedThreadPool(THREADS);
         try {
-            List<Future<List<String>>> traces = LongStream.range(FIRST_SEED, FIRST_SEED + SEEDS)
+            List<Future<List<String>>> traces = SEEDS.seeds()
                     .mapToObj(seed -> threads.submit(() -> scaledSimulation.apply(seed)))
                     .toList();
             for (Future<List<String>> trace : traces) {
@@ -89,8 +86,8 @@ class CrashSimulationTest {
         } finally {
             threads.shutdownNow();
         }
-        System.out.printf("crash simulator: %d seeds passed with %d starts%n", SEEDS, events.get("recovery"));
-        if (SEEDS >= MIN_SEEDS_FOR_COVERAGE) {
+        System.out.printf("crash simulator: %d seeds passed with %d starts%n", SEEDS.count(), events.get("recovery"));
+        if (SEEDS.count() >= MIN_SEEDS_FOR_COVERAGE) {
             assertThat(events)
                     .containsKeys(
                             "POWER_FAILURE at SYNC during recovery",
@@ -108,7 +105,7 @@ class CrashSimulationTest {
     @Tag("ci")
     @Test
     void engineWithFullSizeFilesMatchesTheModelAfterCrashes() {
-        for (long seed = FIRST_SEED; seed < FIRST_SEED + FULL_SIZE_SEEDS; seed++) {
+        for (long seed = SEEDS.first(); seed < SEEDS.first() + FULL_SIZE_SEEDS; seed++) {
             assertThat(CrashSimulation.run(seed)).isNotEmpty();
         }
     }
@@ -116,7 +113,7 @@ class CrashSimulationTest {
     @Test
     @Tag("ci")
     void sameSeedProducesSameTrace() {
-        for (long seed = FIRST_SEED; seed < FIRST_SEED + 3; seed++) {
+        for (long seed = SEEDS.first(); seed < SEEDS.first() + 3; seed++) {
             assertThat(scaledSimulation.apply(seed)).isEqualTo(scaledSimulation.apply(seed));
         }
     }

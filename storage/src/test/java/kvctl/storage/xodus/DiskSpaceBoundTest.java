@@ -18,6 +18,8 @@ import java.util.function.IntUnaryOperator;
 import java.util.stream.LongStream;
 import jetbrains.exodus.ArrayByteIterable;
 import jetbrains.exodus.env.Store;
+import kvctl.TestSet;
+import kvctl.sim.SeedRange;
 import kvctl.storage.DiskFixture;
 import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.engine.StorageEngine;
@@ -282,8 +284,8 @@ class DiskSpaceBoundTest extends DiskFixture {
     }
 
     static LongStream seeds() {
-        long first = Long.getLong("kvctl.disk.firstSeed", 1);
-        return LongStream.range(first, first + Long.getLong("kvctl.disk.seeds", 6));
+        return SeedRange.fromProperties(System.getProperties(), TestSet.IS_SOAK ? 6 : 3)
+                .seeds();
     }
 
     /**

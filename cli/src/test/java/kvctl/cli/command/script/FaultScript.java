@@ -45,10 +45,7 @@ public record FaultScript(Path file) {
         }
     }
 
-    /**
-     * Returns whether this script runs against real node processes in every build. The other scripts do so only in long
-     * test runs.
-     */
+    /** Returns whether CI runs this script on real node processes. The soak set runs all scripts on them. */
     public boolean runsOnRealProcessesInCi() {
         return requiresRealProcesses() || SOLE_FAULT_MATRIX_COVERAGE.contains(toString());
     }

@@ -12,15 +12,13 @@ import kvctl.raft.RaftStore.LogStart;
 import kvctl.raft.RaftStore.RaftStateUpdate;
 import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageIdentity;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Benchmarks on-disk storage and prints the throughput on this machine. It has no performance assertions.
  */
-@Tag("soak")
-class ThroughputTest {
+class ThroughputTool {
     private static final long RUN_DURATION_NS = 1_500_000_000L;
 
     @TempDir

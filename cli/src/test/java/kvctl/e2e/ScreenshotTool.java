@@ -12,15 +12,13 @@ import java.util.regex.Pattern;
 import kvctl.Chromium;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Generates the screenshots for the manual from real clusters. */
-@Tag("soak")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
-final class ReadmeScreenshotsIT {
+final class ScreenshotTool {
     private static final Path SCREENSHOT_FILE = Path.of("../examples/page.webp");
     private static final Path ANIMATION_FILE = Path.of("../examples/failover.webp");
     private static final Path SHARDS_FILE = Path.of("docs/pictures/shards.webp");
