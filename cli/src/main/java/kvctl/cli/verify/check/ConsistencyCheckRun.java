@@ -143,6 +143,14 @@ final class ConsistencyCheckRun implements AutoCloseable {
         ClusterTimeline timeline = monitor.stopAndBuildTimeline(startNs);
         workload.stop();
         workload.awaitTermination(DRAIN_TIMEOUT_MS);
+        if (nemesis != null && program == null) { // The coverage summary of a program already lists omitted faults.
+            List<String> omitted =
+                    nemesis.findOmittedTypes(!timeline.migrations().isEmpty());
+            if (!omitted.isEmpty()) {
+                logger.accept("warning: these requested faults never ran: " + String.join(", ", omitted)
+                        + ". The verdict does not cover them; run the check longer.");
+            }
+        }
         TxnHistory txnHistory =
                 txns == null ? null : new TxnHistory(txns.operations(), TxnHistoryChecker.clockTolerance(timeline));
         History history = txnHistory == null ? recorder.history() : txnHistory.outline();

@@ -1,5 +1,8 @@
 package kvctl.cli.verify.check;
 
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -49,6 +52,7 @@ final class Nemesis implements AutoCloseable {
     private final CountDownLatch stopRequested = new CountDownLatch(1);
     private final Thread thread;
     private final SignalDispatcher.Registration healOnSignal;
+    private final Set<NemesisSchedule.FaultType> injectedTypes = new HashSet<>();
     private long startNs;
     private volatile boolean healed;
     private int injectedFaultCount;
@@ -126,8 +130,8 @@ final class Nemesis implements AutoCloseable {
                 // does not count as a failure.
                 return;
             }
-            synchronized (this) {
-                injectedFaultCount += injected ? 1 : 0;
+            if (injected) {
+                recordInjection(fault.kind());
             }
             if (listener.needsFullDuration()) {
                 startNs = injectedNs - TimeUnit.MILLISECONDS.toNanos(fault.atMs());
@@ -168,6 +172,24 @@ final class Nemesis implements AutoCloseable {
         } catch (InterruptedException e) {
             return true;
         }
+    }
+
+    private synchronized void recordInjection(NemesisSchedule.FaultType type) {
+        injectedFaultCount++;
+        injectedTypes.add(type);
+    }
+
+    /**
+     * Returns the names of the requested fault types that have not been injected.
+     *
+     * @param hasShardMoved whether a shard has changed its owner; a move to the current owner succeeds without effect
+     */
+    synchronized List<String> findOmittedTypes(boolean hasShardMoved) {
+        return schedule.requestedTypes().stream()
+                .filter(type ->
+                        !injectedTypes.contains(type) || (type == NemesisSchedule.FaultType.MOVE && !hasShardMoved))
+                .map(NemesisSchedule.FaultType::optionName)
+                .toList();
     }
 
     /** Returns the number of faults injected so far. */

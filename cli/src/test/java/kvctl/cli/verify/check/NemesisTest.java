@@ -26,6 +26,21 @@ final class NemesisTest extends FakeNodeTestBase {
     }
 
     @Test
+    void failedFaultsAndMovesWithoutEffectCountAsOmitted() {
+        List<NemesisSchedule.ScheduledFault> faults = List.of(
+                new NemesisSchedule.ScheduledFault(NemesisSchedule.FaultType.KILL, 0, "no-such-command", 0, null),
+                new NemesisSchedule.ScheduledFault(NemesisSchedule.FaultType.DROP, 0, "version", 0, null),
+                new NemesisSchedule.ScheduledFault(NemesisSchedule.FaultType.MOVE, 0, "version", 0, null));
+        withNemesis(
+                new NemesisSchedule(faults, 0, NemesisSchedule.parseFaultTypes("kill,pause,drop,move")), nemesis -> {
+                    await().until(() -> nemesis.injectedFaultCount() == 2);
+
+                    assertThat(nemesis.findOmittedTypes(true)).containsExactly("kill", "pause");
+                    assertThat(nemesis.findOmittedTypes(false)).containsExactly("kill", "pause", "move");
+                });
+    }
+
+    @Test
     void summaryClaimsAllHealedOnlyAfterHealingHasFinished() {
         node.setFaultResponseDelay(300);
         withNemesis(new NemesisSchedule(List.of(), 0, List.of()), nemesis -> {
