@@ -267,7 +267,7 @@ public final class KvctlRunner {
         return new RunningCommand(builder.start(), out, err, jar.equals(BuildArtifacts.COMMAND));
     }
 
-    private void configureEnvironment(Map<String, String> variables) {
+    void configureEnvironment(Map<String, String> variables) {
         variables.keySet().removeIf(name -> name.startsWith("KVCTL_"));
         variables.put("KVCTL", String.join(" ", javaCommand()));
         variables.put("KVCTL_HOME", home.toString());

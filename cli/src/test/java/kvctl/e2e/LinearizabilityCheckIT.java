@@ -2,10 +2,12 @@ package kvctl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.stream.Stream;
+import java.util.List;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -27,6 +29,11 @@ final class LinearizabilityCheckIT {
         kvctl.startCluster("--nodes", "3", "--groups", "2");
     }
 
+    @AfterEach
+    void mendCluster() throws Exception {
+        kvctl.run("mend", "--wait", "120s").assertSuccess();
+    }
+
     @AfterAll
     static void tearDown() throws Exception {
         kvctl.cleanUp();
@@ -36,35 +43,20 @@ final class LinearizabilityCheckIT {
     @Test
     void E12_clusterStaysLinearizableUnderContinuousFaults() throws Exception {
         Path history = temp.resolve("history.jsonl");
-        KvctlRunner.CommandResult result = kvctl.run(
-                        "check",
-                        "run",
-                        "--for",
-                        "8s",
-                        "--every",
-                        "1s",
-                        "--nemesis",
-                        "kill,pause,partition,one-way,delay,drop,move",
-                        "--seed",
-                        "1",
-                        "--keys",
-                        "50",
-                        "--ops-per-s",
-                        "300",
-                        "--min-ops",
-                        "100",
-                        "--history",
-                        history.toString())
-                .assertSuccess();
-        System.out.println("check with a nemesis: "
-                + result.out().lines().skip(1).findFirst().orElseThrow());
-        assertThat(result.out()).contains("\nok\t");
-        assertThat(result.err()).startsWith("schedule of seed 1:").contains("  until ", "kvctl keys check:");
-        assertThat(kvctl.run("faults", "--no-header").assertSuccess().out())
-                .as("the nemesis heals the faults that it injected")
-                .isEmpty();
-        kvctl.run("wait", "healthy", "--timeout", "60s").assertSuccess();
+        try (BackgroundCheck check = new BackgroundCheck(kvctl, "demo")) {
+            check.start("--keys 50 --ops-per-s 300 --history '" + history + "'");
+            for (String fault : List.of("kill NODE", "pause NODE", "partition NODE", "cut all>NODE")) {
+                check.replaceLeader(fault);
+                mendCluster();
+            }
+            check.run("delay all 10ms --jitter 5ms --seed 1");
+            check.run("drop all 5% --seed 1");
+            check.moveShard(0);
+            assertThat(check.run("faults")).contains("delay", "drop");
+            check.run("heal");
 
+            assertThat(check.stop().assertSuccess().out()).contains("\nok\t");
+        }
         assertThat(kvctl.run("check", history.toString()).assertSuccess().out()).contains("\nok\t");
         Path broken = temp.resolve("broken.jsonl");
         Files.writeString(broken, corruptFirstReadInHistory(Files.readString(history)));
@@ -78,15 +70,22 @@ final class LinearizabilityCheckIT {
     void transactionsAndTtlsAreCheckedLiveAndFromHistoryFile() throws Exception {
         Path history = temp.resolve("txn.jsonl");
         Path report = temp.resolve("txn.html");
-        String commandLine =
-                "check run --txn --for 3s --every 1s --nemesis isolate,move --seed 1 --keys 50 --ops-per-s 300"
-                        + " --min-ops 40 --history";
-        KvctlRunner.CommandResult result =
-                kvctl.run(Stream.concat(Stream.of(commandLine.split(" ")), Stream.of(history.toString()))
-                        .toArray(String[]::new));
-        assertThat(result.assertSuccess().out()).contains("\nok\t");
-        kvctl.run("wait", "healthy", "--timeout", "60s").assertSuccess();
+        try (BackgroundCheck check = new BackgroundCheck(kvctl, "demo")) {
+            check.start("--txn --prefix txn: --keys 50 --ops-per-s 300 --history '" + history + "'");
+            check.replaceLeader("isolate NODE");
+            mendCluster();
+            String key = check.run("keys txn:")
+                    .lines()
+                    .filter(line -> line.startsWith("txn:"))
+                    .findFirst()
+                    .orElseThrow();
+            check.moveShard(new JsonMapper()
+                    .readTree(check.run("locate -o json '" + key + "'"))
+                    .findValue("shard")
+                    .asInt());
 
+            assertThat(check.stop().assertSuccess().out()).contains("\nok\t");
+        }
         Files.writeString(history, corruptFirstReadInHistory(Files.readString(history)));
         KvctlRunner.CommandResult checked = kvctl.run("check", history.toString(), "--report", report.toString())
                 .assertExitCode(11);
@@ -120,6 +119,29 @@ final class LinearizabilityCheckIT {
     }
 
     @Test
+    void nemesisInjectsEveryRequestedKindAndHealsWhenStopped() throws Exception {
+        KvctlRunner.CommandResult result = BackgroundCheck.runUntilAllInjected(
+                kvctl,
+                "kill,pause,partition,one-way,delay,drop,move",
+                "--every 1s --keys 50 --ops-per-s 300 --min-ops 40");
+
+        assertThat(result.out()).contains("\nok\t");
+        assertThat(result.err())
+                .startsWith("schedule of seed 1:")
+                .contains("  until ", "kvctl keys check:")
+                .doesNotContainPattern("warning: .*(kill|pause|partition|one-way|delay|drop)");
+        assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
+        kvctl.run("wait", "healthy", "--timeout", "60s").assertSuccess();
+    }
+
+    @Test
+    void runWarnsAboutRequestedFaultsThatNeverRan() throws Exception {
+        assertThat(kvctl.run("check", "run", "--for=100ms", "--nemesis=kill,move")
+                        .err())
+                .contains("warning: these requested faults never ran: kill, move.");
+    }
+
+    @Test
     void insufficientLoadGivesUnknownVerdict() throws Exception {
         KvctlRunner.CommandResult result = kvctl.run(
                         "check", "run", "--for", "2s", "--clients", "1", "--ops-per-s", "10")
@@ -139,7 +161,7 @@ final class LinearizabilityCheckIT {
                 nemesis stop
                 isolate n3
                 kill n2
-                # Who looks at the nodes for the report may wait for a busy one so long.
+                # The monitor that records faults for the report can wait this long for a busy node.
                 sleep 3s
                 heal
                 start n2
