@@ -1,6 +1,5 @@
 package kvctl.e2e;
 
-import static kvctl.TestSet.IS_SOAK;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -9,117 +8,146 @@ import java.nio.file.FileSystem;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import kvctl.cli.BuildArtifacts;
 import kvctl.node.mutants.InMemoryCompiler;
 import kvctl.node.mutants.Mutant;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Mutation test for the linearizability checker. It builds kvctl with one injected bug at a time, for each mutant in
- * {@code mutants.txt} that specifies a check command. Under that command's workload and faults, real processes of the
- * mutated build must be found non-linearizable within {@value #MAX_ROUNDS} rounds.
- *
- * <p>Detection depends on timing and can take minutes on a busy machine. With {@code -Dkvctl.tests=ci}, only one
- * mutant is therefore tested, a stale read, and the test deliberately creates the conditions that expose it. With
- * {@code -Dkvctl.tests=soak} all mutants are tested, and the same commands must find no violation in the unmodified
- * product. {@link LinearizabilityCheckIT} covers the unmodified product in every build. {@code -Dkvctl.mutant=TEXT} selects the
- * mutants whose id or name contains that text.
+ * Mutation test for the linearizability checker. It runs real nodes with one bug from {@code mutants.txt} and creates
+ * the situation that exposes the bug, in which the checker must report a violation. The soak set also requires that
+ * the unmodified product passes in each situation.
  */
 final class CheckerMutationIT {
-    private static final String MUTANT_FILTER = System.getProperty("kvctl.mutant", "");
     private static final Path ROOT = Path.of("..");
-    private static final String STALE_READ_MUTANT = "a leader reads without asking whether it still leads";
-    private static final int MAX_ROUNDS = 20;
-    private static final int EXIT_VIOLATED = 11;
+
+    /** The mutants that run on real processes. */
+    enum Bug {
+        STALE_READ("a leader reads without asking whether it still leads"),
+        MINORITY_COMMIT("entries that a minority has are committed"),
+        DUPLICATE_WRITE("a repeat is executed"),
+        LOST_CHANGES("changes since the copy are not sent"),
+        EARLY_LAST_CHUNK("the last piece is taken before the freeze"),
+        PARTIAL_TRANSACTION("the writes before an increment that fails take effect");
+
+        private final String mutantName;
+
+        Bug(String mutantName) {
+            this.mutantName = mutantName;
+        }
+    }
 
     @TempDir
     Path temp;
 
     private KvctlRunner kvctl;
 
-    static List<Mutant> planted() throws IOException {
-        return Mutant.loadAll().stream()
-                .filter(mutant -> !mutant.checkCommand().isEmpty())
-                .filter(mutant ->
-                        IS_SOAK || !MUTANT_FILTER.isEmpty() || mutant.name().equals(STALE_READ_MUTANT))
-                .filter(mutant -> mutant.toString().contains(MUTANT_FILTER))
-                .toList();
-    }
-
     @AfterEach
     void stopCluster() throws Exception {
         if (kvctl != null) {
             kvctl.cleanUp();
-            kvctl = null;
         }
     }
 
-    /**
-     * Runs a check that reads from an isolated leader. That node's clock is slowed down, so that it still considers
-     * itself the leader long after the others have elected a new one.
-     */
-    private KvctlRunner.CommandResult runCheckAgainstDeposedLeader(Path report) throws Exception {
-        Path script = Files.writeString(temp.resolve("old-leader.kv"), """
-                transfer g1 n3
-                clock n3 rate 0.05
-                isolate n3
-                put written elsewhere
-                check start --keys 20 --ops-per-s 500 --min-ops 100 --seed 1 --from n3 --timeout 2s --report %s
-                sleep 2s
-                check stop
-                """.formatted(report));
-        return kvctl.run("-f", script.toString());
+    @Test
+    void checkerDetectsStaleRead() throws Exception {
+        checkerDetectsMutant(Bug.STALE_READ);
     }
 
+    @Tag("soak")
     @ParameterizedTest
-    @MethodSource("planted")
-    void checkerDetectsMutantInRealProcesses(Mutant mutant) throws Exception {
-        Path jar = buildMutatedJar(mutant);
-        Path report = temp.resolve("report.html");
-        long startNs = System.nanoTime();
-        int round = 0;
-        KvctlRunner.CommandResult result;
-        do {
-            round++;
-            stopCluster();
-            // Use a new cluster in each round, because the injected bug may leave data that stalls the cluster, and a
-            // stalled cluster shows no linearizability violations.
-            startCluster(jar, "round" + round);
-            result = IS_SOAK || !MUTANT_FILTER.isEmpty()
-                    // Start at seed 2, because the check finds fewer of the injected bugs with seed 1.
-                    ? runMutantCheckCommand(mutant, 1 + round, report)
-                    : runCheckAgainstDeposedLeader(report);
-        } while (result.code() != EXIT_VIOLATED && round < MAX_ROUNDS);
-        long ms = (System.nanoTime() - startNs) / 1_000_000;
-        assertThat(result.assertExitCode(EXIT_VIOLATED).out()).contains("\nviolated\t");
-        System.out.printf("planted %s: round %d, %d ms%n", mutant, round, ms);
-        assertThat(result.err()).as("the operations that prove the violation").contains("\n  p");
-        assertThat(Files.readString(report)).contains("not linearizable");
-        if (IS_SOAK) {
-            stopCluster();
-            startCluster(BuildArtifacts.COMMAND, "sound");
-            assertThat(runMutantCheckCommand(mutant, 1, report).assertSuccess().out())
-                    .as("without the bug")
-                    .contains("\nok\t");
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "STALE_READ")
+    void checkerDetectsMutant(Bug bug) throws Exception {
+        Mutant mutant = Mutant.loadAll().stream()
+                .filter(each -> each.name().equals(bug.mutantName))
+                .findFirst()
+                .orElseThrow();
+        kvctl = new KvctlRunner(temp.resolve("home"), buildMutatedJar(mutant), temp.resolve("cache"));
+
+        KvctlRunner.CommandResult result = runSchedule(bug).assertExitCode(11);
+
+        assertThat(result.out()).contains("\nviolated\t");
+        assertThat(result.err()).as("the operations that prove the violation").containsPattern("(?m)^  p");
+        assertThat(temp.resolve("report.html")).content().contains("not linearizable");
+    }
+
+    @Tag("soak")
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "EARLY_LAST_CHUNK") // It has the schedule of LOST_CHANGES.
+    void unmodifiedProductPassesTheSameSchedule(Bug bug) throws Exception {
+        kvctl = new KvctlRunner(temp.resolve("home"));
+
+        assertThat(runSchedule(bug).assertSuccess().out()).contains("\nok\t");
+    }
+
+    private KvctlRunner.CommandResult runSchedule(Bug bug) throws Exception {
+        // With one shard, every request of the workload is exposed to the fault.
+        Path topology = Files.writeString(temp.resolve("topology.yaml"), """
+                cluster: demo
+                base_port: %d
+                nodes: 3
+                shards: 1
+                groups: { g1: [n1, n2, n3], g2: [n1, n2, n3] }
+                node: { heap: 64m, faults: true }
+                """.formatted(kvctl.basePort()));
+        kvctl.startCluster("-f", topology.toString());
+        String options = "--keys 20 --report '" + temp.resolve("report.html") + "'";
+        try (BackgroundCheck check = new BackgroundCheck(kvctl, "demo")) {
+            switch (bug) {
+                case STALE_READ -> readFromDeposedLeader(check, options);
+                case MINORITY_COMMIT -> writeToDeposedLeader(check, options);
+                case DUPLICATE_WRITE -> {
+                    // The followers receive the writes in flight, but the leader cannot reply, so the clients retry.
+                    check.start(options + " --clients 128");
+                    check.run("delay all 50ms");
+                    check.replaceLeader("cut all>NODE");
+                    check.awaitOperations(500);
+                }
+                case LOST_CHANGES, EARLY_LAST_CHUNK -> {
+                    // The delay keeps writes in flight at every step of the migration.
+                    check.start(options + " --clients 64");
+                    check.run("delay all 20ms");
+                    check.moveShard(0);
+                }
+                case PARTIAL_TRANSACTION -> {
+                    check.start(options + " --txn");
+                    check.awaitOperations(5_000);
+                }
+            }
+            return check.stop();
         }
     }
 
-    /**
-     * Runs the mutant's check command with a low minimum number of operations. The verdict depends on the bug and not
-     * on the throughput, and machines are sometimes slow.
-     */
-    private KvctlRunner.CommandResult runMutantCheckCommand(Mutant mutant, int seed, Path report) throws Exception {
-        List<String> args = new ArrayList<>(mutant.checkCommand());
-        args.addAll(List.of("--min-ops", "100", "--seed", "" + seed, "--report", report.toString()));
-        // After a fault, a long request timeout would leave the checker's clients waiting instead of sending requests.
-        args.addAll(List.of("--timeout", "2s"));
-        return kvctl.run(args.toArray(String[]::new));
+    private static void readFromDeposedLeader(BackgroundCheck check, String options) {
+        String leader = isolateLeaderWithSlowClock(check);
+        check.start(options + " --timeout 2s --clients 64 --from " + leader);
+        check.awaitCommits(20, leader);
+        check.awaitOperations(100);
+        check.run("heal");
+        check.awaitOperations(200);
+    }
+
+    private static void writeToDeposedLeader(BackgroundCheck check, String options) {
+        check.start(options);
+        String leader = isolateLeaderWithSlowClock(check);
+        check.awaitOperations(100);
+        check.run("kill " + leader);
+        check.awaitOperations(200);
+    }
+
+    /** Returns a node that still acts as the leader of g1 although the others have elected a new one. */
+    private static String isolateLeaderWithSlowClock(BackgroundCheck check) {
+        String leader = check.awaitLeader();
+        check.run("clock " + leader + " rate 0.01");
+        check.run("isolate " + leader);
+        check.awaitLeader(leader);
+        return leader;
     }
 
     /** Returns a copy of the packaged jar with the mutated classes patched in. */
@@ -136,12 +164,5 @@ final class CheckerMutationIT {
             }
         }
         return jar;
-    }
-
-    private void startCluster(Path jar, String home) throws Exception {
-        kvctl = new KvctlRunner(temp.resolve(home), jar, temp.resolve("cache"));
-        kvctl.startCluster("--nodes", "3", "--groups", "2");
-        // Throttle migrations, or they would finish before any client writes to the shard.
-        kvctl.run("migrate", "throttle", "512").assertSuccess();
     }
 }

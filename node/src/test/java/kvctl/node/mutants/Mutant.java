@@ -20,8 +20,6 @@ import java.util.Objects;
  * @param simulator the simulator that must detect the bug
  * @param seedBudget the number of seeds within which the bug must be detected
  * @param firstSeed the seed to start with, which is the fastest of those that detect the bug
- * @param checkCommand the arguments of a kvctl command that must detect the bug in real processes within a few seeds,
- *     or empty if that is not tested
  * @param edits the source replacements that introduce the bug
  */
 public record Mutant(
@@ -31,7 +29,6 @@ public record Mutant(
         SimulatorKind simulator,
         int seedBudget,
         long firstSeed,
-        List<String> checkCommand,
         List<Edit> edits) {
     private static final String RESOURCE_NAME = "mutants.txt";
 
@@ -70,23 +67,21 @@ public record Mutant(
         }
         String[] title = lines.get(0).split(" ", 2);
         String[] simulatorFields = lines.get(2).split(" ");
-        List<String> checkCommand = List.of();
         List<Edit> edits = new ArrayList<>();
         edits.add(new Edit(new ArrayList<>(), new ArrayList<>()));
         for (String line : lines.subList(3, lines.size())) {
             Edit edit = edits.get(edits.size() - 1);
             switch (line.charAt(0)) {
-                case '$' -> checkCommand = List.of(line.substring(1).strip().split(" "));
                 case '-' -> edit.before.add(line.substring(1).strip());
                 case '+' -> edit.after.add(line.substring(1).strip());
                 case '.' -> edits.add(new Edit(new ArrayList<>(), new ArrayList<>()));
-                default -> throw new IllegalArgumentException("line must start with $, -, + or ...: " + line);
+                default -> throw new IllegalArgumentException("line must start with -, + or ...: " + line);
             }
         }
         SimulatorKind simulator = SimulatorKind.valueOf(simulatorFields[0].toUpperCase(Locale.ROOT));
         int seedBudget = Integer.parseInt(simulatorFields[1]);
         long firstSeed = simulatorFields.length > 2 ? Long.parseLong(simulatorFields[2]) : 1;
-        return new Mutant(title[0], title[1], lines.get(1), simulator, seedBudget, firstSeed, checkCommand, edits);
+        return new Mutant(title[0], title[1], lines.get(1), simulator, seedBudget, firstSeed, edits);
     }
 
     /**

@@ -138,7 +138,6 @@ class MutantsTest {
                 SimulatorKind.RAFT3,
                 1,
                 1,
-                List.of(),
                 List.of(new Mutant.Edit(List.of("final class Raft {"), List.of("final class Raft {"))));
         MutantClassLoader loader = new MutantClassLoader(compiler.compile(file, noOpMutant.mutatedSource(ROOT)));
         for (long seed = 1; seed <= 2; seed++) {
