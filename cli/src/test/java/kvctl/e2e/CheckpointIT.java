@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -228,23 +227,17 @@ final class CheckpointIT {
         kvctl.run("checkpoint", "save", "scene").assertSuccess();
         kvctl.run("put", "city", "Agra").assertSuccess();
         List<Long> before = runningPids();
-        startRestoreAndKillWhen(() -> Checkpoint.stagingPath(dir).toFile().exists());
-        while (!runningPids().equals(before)) {
-            // The test must kill the restore command before it stops any node, so retry if the kill came too late.
-            kvctl.run(RESTORE_ARGS).assertSuccess();
-            kvctl.run("put", "city", "Agra").assertSuccess();
-            before = runningPids();
-            startRestoreAndKillWhen(() -> Checkpoint.stagingPath(dir).toFile().exists());
-        }
+        killRestoreAt("CheckpointStagingDir", "sync");
+        assertThat(Checkpoint.stagingPath(dir)).exists();
+        assertThat(runningPids()).isEqualTo(before);
         assertThat(readValue("city"))
                 .as("the restore had not been committed yet")
                 .isEqualTo("Agra");
         long lostVersion = readKeyVersion("city");
-        File restoring = dir.root().resolve("restoring").toFile();
-        do {
-            startRestoreAndKillWhen(restoring::exists);
-        } while (!restoring.exists()); // Retry if the restore finished before it was killed.
-        startRestoreAndKillWhen(() -> dir.state("n1") == State.RUNNING);
+        killRestoreAt("CheckpointRestore", "installFiles");
+        assertThat(dir.root().resolve("restoring")).exists();
+        killRestoreAt("NodeStartupCoordinator", "awaitAllNodesResponding");
+        assertThat(dir.state("n1")).isEqualTo(State.RUNNING);
         kvctl.run(RESTORE_ARGS).assertSuccess();
         assertThat(readKeyVersion("city")).isGreaterThan(lostVersion);
         kvctl.run("watch", "city", "--from", "" + lostVersion, "--for", "1s").assertExitCode(7);
@@ -266,16 +259,9 @@ final class CheckpointIT {
                 .toList();
     }
 
-    private interface KillCondition {
-        boolean isMet() throws Exception;
-    }
-
-    private void startRestoreAndKillWhen(KillCondition condition) throws Exception {
-        KvctlRunner.RunningCommand restore = kvctl.startCommand(RESTORE_ARGS);
-        await().atMost(Duration.ofMinutes(4))
-                .pollDelay(Duration.ZERO)
-                .pollInterval(Duration.ofMillis(1))
-                .until(() -> condition.isMet() || !restore.process().isAlive());
-        restore.process().destroyForcibly().waitFor();
+    private void killRestoreAt(String className, String method) throws Exception {
+        try (Debugger restore = Debugger.launch(kvctl, RESTORE_ARGS)) {
+            restore.runTo(className, method);
+        }
     }
 }

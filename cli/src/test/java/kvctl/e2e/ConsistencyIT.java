@@ -1,9 +1,7 @@
 package kvctl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
-import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -56,50 +54,40 @@ final class ConsistencyIT {
 
     @Test
     void interruptedDemoLeavesClusterUnchanged() throws Exception {
-        KvctlRunner.CommandResult result = runAndInterruptDemo();
-        while (result.out().contains("\ttrue\t")) { // Retry if the demo finished before the signal arrived.
-            result = runAndInterruptDemo();
-        }
-        assertThat(result.assertExitCode(143).out())
-                .contains("lost-write\tfalse\t")
-                .contains("interrupted");
-        assertClusterUnchanged();
-    }
+        try (Debugger demo = Debugger.launch(kvctl, "demo", "lost-write")) {
+            demo.runTo("ConsistencyDemos", "returnToFirstClient");
+            assertThat(kvctl.run("faults").assertSuccess().out()).contains("\tcut ");
+            demo.requestStop();
 
-    /** Starts a demo, sends it SIGTERM as soon as it has isolated a node, and returns its result. */
-    private static KvctlRunner.CommandResult runAndInterruptDemo() throws Exception {
-        KvctlRunner.RunningCommand running = kvctl.startCommand("demo", "lost-write");
-        await().atMost(Duration.ofSeconds(60)).until(() -> running.readStderr().contains(" isolate n"));
-        running.process().destroy();
-        return running.awaitExit();
+            assertThat(demo.resumeAndAwaitExit().assertExitCode(143).out())
+                    .contains("lost-write\tfalse\t", "interrupted");
+        }
+        assertClusterUnchanged();
     }
 
     @Test
     void C10_staleReadsRespectStalenessBoundUnderNetworkFaults() throws Exception {
-        KvctlRunner.CommandResult result = kvctl.run(
-                        "check",
-                        "run",
-                        "--for",
-                        "6s",
-                        "--read",
-                        "stale:1s",
-                        "--nemesis",
-                        "partition,delay",
-                        "--every",
-                        "3s",
-                        "--seed",
-                        "3",
-                        "--min-ops",
-                        "20")
-                .assertSuccess();
-        assertThat(result.out()).contains("\nok\t");
+        try (BackgroundCheck check = new BackgroundCheck(kvctl, "demo")) {
+            check.start("--read stale:1s --from each --keys 20 --ops-per-s 300");
+            check.replaceLeader("partition NODE");
+            check.awaitOperations(600); // At this rate, the partition lasts for twice the staleness bound.
+            check.run("heal");
+            check.run("delay all 30ms --jitter 5ms --seed 1");
+            check.awaitOperations(100);
+            check.run("heal");
+
+            assertThat(check.stop().assertSuccess().out()).contains("\nok\t");
+        }
+        assertClusterUnchanged();
     }
 
     @Test
-    void followersServeLinearizableReads() throws Exception {
-        KvctlRunner.CommandResult result = kvctl.run(
-                        "check", "run", "--for", "3s", "--read", "linearizable", "--from", "each", "--min-ops", "20")
-                .assertSuccess();
-        assertThat(result.out()).contains("\nok\t");
+    void followersServeLinearizableReads() {
+        try (BackgroundCheck check = new BackgroundCheck(kvctl, "demo")) {
+            check.start("--read linearizable --from each --keys 20");
+            check.awaitOperations(1_000);
+
+            assertThat(check.stop().assertSuccess().out()).contains("\nok\t");
+        }
     }
 }

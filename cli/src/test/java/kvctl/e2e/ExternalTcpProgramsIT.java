@@ -11,7 +11,6 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.text.ExitCode;
-import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -48,31 +47,40 @@ final class ExternalTcpProgramsIT {
 
     @Test
     void checkerDetectsWriteLostInRedisFailover() throws Exception {
-        String example = Files.readString(EXAMPLES.resolve("redis.yaml")).replace("7921", "" + kvctl.basePort());
-        Path file = Files.writeString(temp.resolve("redis.yaml"), example + "  folder: " + EXAMPLES + "\n");
-        kvctl.startCluster("-f", file.toString());
-        retryUntilPasses(() -> {
-            runKvctlExpectingSuccess("put", "city", "Del");
-            runKvctlExpectingSuccess("append", "city", "hi");
-            assertThat(runKvctlExpectingSuccess("get", "city")).isEqualTo("Delhi");
-            runKvctlExpectingSuccess("delete", "city");
-            kvctl.run("get", "city").assertExitCode(ExitCode.NOT_FOUND.code());
-        });
+        Path failoverFlag = temp.resolve("allow-failover");
+        startRedis(failoverFlag);
+
+        runKvctlExpectingSuccess("put", "city", "Del");
+        runKvctlExpectingSuccess("append", "city", "hi");
+        assertThat(runKvctlExpectingSuccess("get", "city")).isEqualTo("Delhi");
+        runKvctlExpectingSuccess("delete", "city");
+        kvctl.run("get", "city").assertExitCode(ExitCode.NOT_FOUND.code());
         assertThat(kvctl.run("cas", "city", "a", "b").err()).contains("RESP does not support 'cas'");
         assertThat(kvctl.run("drop", "all", "5%").err()).contains("'drop' needs messages");
         assertThat(runKvctlExpectingSuccess("nemesis", "run", "--faults", "all", "--for", "2m", "--plan"))
                 .contains("clog", "leader(g1)")
                 .doesNotContain("drop", "duplicate", "reorder");
-        String report = temp.resolve("check.html").toString();
-        retryUntilPasses(() -> assertThat(runKvctlExpectingSuccess("check", "run", "--for", "1s", "--report", report))
-                .contains("\nok\t"));
+        try (BackgroundCheck check = new BackgroundCheck(kvctl, "redis")) {
+            check.start("");
+            assertThat(check.stop().assertSuccess().out()).contains("\nok\t");
 
-        KvctlRunner.CommandResult check = kvctl.run(
-                "check", "run", "--for=60s", "--nemesis=partition", "--every=6s", "--seed=1", "--report", report);
-        assertThat(check.assertExitCode(ExitCode.VIOLATED.code()).out()).contains("\nviolated\t", "fit in no order");
+            check.start("");
+            check.run("partition n1");
+            Files.createFile(failoverFlag);
+            awaitLogContains("n2", "n2 becomes the master");
+            Files.delete(failoverFlag);
+            check.awaitOperations(200);
+            check.run("heal");
+            await().atMost(Duration.ofMinutes(1))
+                    .until(() -> (readNodeLog("n1") + readNodeLog("n2")).contains("becomes a replica"));
+            check.awaitOperations(200);
+            assertThat(check.stop().assertExitCode(ExitCode.VIOLATED.code()).out())
+                    .contains("\nviolated\t", "fit in no order");
+        }
 
         runKvctlExpectingSuccess("wait", "healthy");
         assertThat(kvctl.run("kill", "leader:g1").assertSuccess().err()).doesNotContain("majority");
+        Files.createFile(failoverFlag);
         runKvctlExpectingSuccess("put", "city", "Agra");
         assertThat(runKvctlExpectingSuccess("get", "city")).isEqualTo("Agra");
         assertThat(runKvctlExpectingSuccess("status", "-o", "json"))
@@ -81,11 +89,18 @@ final class ExternalTcpProgramsIT {
     }
 
     /**
-     * Retries the given test steps until they pass. On a busy machine the Redis replica may mistake a slow master for a
-     * dead one, and that unplanned failover also loses writes.
+     * Starts the Redis example, changed so that a replica replaces an unresponsive master only while the given file
+     * exists. On a busy machine, the replica would otherwise mistake a slow master for a dead one.
      */
-    private static void retryUntilPasses(ThrowingRunnable steps) {
-        await().atMost(Duration.ofMinutes(2)).pollInSameThread().untilAsserted(steps);
+    private void startRedis(Path failoverFlag) throws Exception {
+        String script = Files.readString(EXAMPLES.resolve("redis.sh"));
+        String condition = "[ $misses -ge 3 ]";
+        assertThat(script).contains(condition);
+        Path copy = Files.copy(EXAMPLES.resolve("redis.sh"), temp.resolve("redis.sh"));
+        Files.writeString(copy, script.replace(condition, "[ -e '" + failoverFlag + "' ] && " + condition));
+        String example = Files.readString(EXAMPLES.resolve("redis.yaml")).replace("7921", "" + kvctl.basePort());
+        kvctl.startCluster(
+                "-f", Files.writeString(temp.resolve("redis.yaml"), example).toString());
     }
 
     @Test

@@ -1,16 +1,17 @@
 package kvctl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Objects;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.view.Survey;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Checks that the example Raft implementation in {@code examples/programs} is linearizable, and that each of its
@@ -42,29 +43,6 @@ final class ProgramExamplesIT {
         kvctl.run("wait", "healthy").assertSuccess();
     }
 
-    /**
-     * Runs a linearizability check with a short request timeout, because a write that the external program never
-     * responds to only counts as having an unknown outcome once it has timed out.
-     */
-    private KvctlRunner.CommandResult runLinearizabilityCheck(String nemesis, String every, int seed) throws Exception {
-        String report = temp.resolve("check.html").toString();
-        return kvctl.run(
-                "check",
-                "run",
-                "--for",
-                "60s",
-                "--nemesis",
-                nemesis,
-                "--every",
-                every,
-                "--seed",
-                "" + seed,
-                "--timeout",
-                "2s",
-                "--report",
-                report);
-    }
-
     @Test
     void correctRaftExampleIsLinearizableAndKeepsItsData() throws Exception {
         startCluster("raft.py", "", 5);
@@ -77,10 +55,11 @@ final class ProgramExamplesIT {
                         .assertExitCode(2)
                         .err())
                 .contains("not an address");
-        assertThat(runLinearizabilityCheck("kill,pause,partition,drop", "5s", 1)
-                        .assertSuccess()
-                        .out())
-                .contains("\nok\t");
+        KvctlRunner.CommandResult result =
+                BackgroundCheck.runUntilAllInjected(kvctl, "kill,pause,partition,drop", "--every 2s --timeout 2s");
+        assertThat(result.out()).contains("\nok\t");
+        assertThat(result.err()).containsPattern("[1-9]\\d* new leader").doesNotContain("did not inject");
+        kvctl.run("wait", "healthy").assertSuccess();
 
         kvctl.run("checkpoint", "save", "before").assertSuccess();
         assertThat(kvctl.run("-e", "wait healthy", "-e", "cas city Pune Agra")
@@ -94,40 +73,64 @@ final class ProgramExamplesIT {
                 .isEmpty();
     }
 
-    @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            value = {
-                "1 | isolate | before any entry of its own term | append",
-                "2 | kill    | and has forgotten that vote | The last messages of",
-                "3 | isolate | this response is impossible | in_reply_to"
-            })
-    void eachDeliberateBugIsDetectedWithinOneMinute(
-            String mistake, String nemesis, String expectedReason, String expectedDetail) throws Exception {
-        startCluster("mistakes.py", mistake, 3);
-        KvctlRunner.CommandResult result = mistake.equals("2")
-                ? runLinearizabilityCheck(nemesis, "2s", seedThatKillsAFollowerFirst())
-                : runLinearizabilityCheck(nemesis, "4s", 1);
-        result.assertExitCode(11);
-        assertThat(result.out()).contains("\nviolated\t", expectedReason);
-        assertThat(result.err()).contains(expectedDetail, "timeline --messages --until");
-        if (mistake.equals("2")) {
-            assertThat(kvctl.run("status").err()).contains(expectedReason);
-            kvctl.run("restart", "all").assertSuccess();
-            assertThat(kvctl.run("status").err())
-                    .as("violations from before the restart are cleared")
-                    .doesNotContain(expectedReason);
+    @Test
+    void commitOfEntryFromEarlierTermIsDetected() throws Exception {
+        startCluster("mistakes.py", "1", 3);
+        kvctl.run("put", "city", "Delhi").assertSuccess();
+
+        // The commit index is volatile, so the next leader has an uncommitted entry and none of its own term.
+        assertThat(checkWhileRestarting("all", "before any entry of its own term")
+                        .err())
+                .contains("append");
+    }
+
+    @Test
+    void forgottenVoteIsDetected() throws Exception {
+        startCluster("mistakes.py", "2", 3);
+        // The leader has voted for itself, and stays in that term while it is isolated.
+        ClusterDir dir = kvctl.clusterDir("program");
+        String leader = await().until(
+                        () -> Survey.of(dir, dir.endpoints().nodes(), 60_000).leader("g1"), Objects::nonNull);
+        kvctl.run("isolate", leader).assertSuccess();
+
+        checkWhileRestarting(leader, "and has forgotten that vote");
+
+        kvctl.run("heal").assertSuccess();
+        kvctl.run("restart", "all").assertSuccess();
+        assertThat(kvctl.run("status").err())
+                .as("violations from before the restart are cleared")
+                .doesNotContain("and has forgotten that vote");
+    }
+
+    /** Restarts nodes after a check has begun but before its first request, and asserts that the check fails. */
+    private KvctlRunner.CommandResult checkWhileRestarting(String nodes, String violation) throws Exception {
+        try (Debugger check = Debugger.launch(kvctl, "check", "run", "--for=1h", "--seed=1", "--timeout=2s")) {
+            check.runTo("LinearizabilityWorkload", "start");
+            kvctl.run("kill", nodes).assertSuccess();
+            kvctl.run("start", nodes, "--wait", "0").assertSuccess();
+            await().atMost(Duration.ofMinutes(1))
+                    .untilAsserted(() -> assertThat(kvctl.run("status").err()).contains(violation));
+
+            KvctlRunner.CommandResult result = check.resumeAndAwaitExit().assertExitCode(11);
+            assertThat(result.out()).contains("\nviolated\t", violation);
+            assertThat(result.err()).contains("The last messages of", "timeline --messages --until");
+            return result;
         }
     }
 
-    /**
-     * Returns a seed for which the fault injector kills a follower first. The deliberate bug of not persisting a vote
-     * only becomes visible if a voter restarts in the term in which it voted, so killing the leader reveals nothing,
-     * and a full minute of kills may miss the bug. Seed 1 kills n1 first, and seed 10 kills n2 first.
-     */
-    private int seedThatKillsAFollowerFirst() {
-        ClusterDir dir = kvctl.clusterDir("program");
-        return "n1".equals(Survey.of(dir, dir.endpoints().nodes(), 60_000).leader("g1")) ? 10 : 1;
+    @Test
+    void readWithoutQuorumIsDetected() throws Exception {
+        startCluster("mistakes.py", "3", 3);
+        try (BackgroundCheck check = new BackgroundCheck(kvctl, "program")) {
+            check.start("--timeout 2s");
+            check.replaceLeader("isolate NODE");
+            check.awaitOperations(100);
+            check.run("heal");
+
+            KvctlRunner.CommandResult result = check.stop().assertExitCode(11);
+            assertThat(result.out()).contains("\nviolated\t", "this response is impossible");
+            assertThat(result.err()).contains("in_reply_to", "timeline --messages --until");
+        }
     }
 
     @Test

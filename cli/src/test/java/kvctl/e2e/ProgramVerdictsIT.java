@@ -18,11 +18,13 @@ final class ProgramVerdictsIT {
 
     /** The example that serves stale reads, changed to elect slowly and to send no {@code state} messages. */
     private static final String SLOW_SILENT_RAFT = """
-            import sys
+            import os, sys
             sys.dont_write_bytecode = True
             sys.path.insert(0, sys.argv[1])
             import mistakes, raft
-            raft.ELECTION_TIMEOUT_S = (2, 4)
+            # Distinct timeouts prevent split votes, so the election ends within the first fault.
+            timeout = {"n1": 2, "n2": 3, "n3": 4}[os.environ["KVCTL_NODE"]]
+            raft.ELECTION_TIMEOUT_S = (timeout, timeout)
             raft.Raft.report_state = lambda self: None
             mistakes.ReadsWithoutQuorum(sys.argv[2]).run()
             """;
@@ -67,15 +69,16 @@ final class ProgramVerdictsIT {
 
     private KvctlRunner.CommandResult checkWithFlaw(String flaw, String... options) throws Exception {
         Files.writeString(flawFile, flaw);
-        return kvctl.run(Stream.concat(Stream.of("check", "run", "--for=1s", "--min-ops=4"), Stream.of(options))
-                .toArray(String[]::new));
+        return kvctl.run(
+                Stream.concat(Stream.of("check", "run", "--for=1s", "--seed=1", "--min-ops=4"), Stream.of(options))
+                        .toArray(String[]::new));
     }
 
     @Test
     void staleReadIsFoundInProgramWithSlowElectionsAndNoStateReports() throws Exception {
         Path program = Files.writeString(temp.resolve("slow.py"), SLOW_SILENT_RAFT);
         kvctl.startCluster("--program", "python3 '" + program + "' '" + EXAMPLES + "' {data}");
-        assertThat(kvctl.run("check", "run", "--nemesis=isolate", "--every=3s", "--timeout=2s")
+        assertThat(kvctl.run("check", "run", "--for=1m", "--seed=1", "--nemesis=isolate", "--every=3s", "--timeout=2s")
                         .assertExitCode(11)
                         .err())
                 .contains("isolate: ", "messages affected");

@@ -93,8 +93,15 @@ final class VerifyIT {
 
     @Test
     void verifyCaseFailsOnTimeoutAndStillHealsItsFaults() throws Exception {
-        KvctlRunner.CommandResult result = kvctl.run("verify", "ReElection", "--seed", "5", "--patience", "0.16")
-                .assertExitCode(10);
+        KvctlRunner.CommandResult result;
+        try (Debugger verify = Debugger.launch(kvctl, "verify", "ReElection", "--seed", "5", "--patience", "0.6")) {
+            // The leader has been isolated. Suspend the case until its time limit for the election has expired.
+            verify.runTo("FaultHandle", "injectedAtNs");
+            long deadlineNs = System.nanoTime() + Duration.ofMillis(3_100).toNanos();
+            await().until(() -> System.nanoTime() - deadlineNs > 0);
+            result = verify.resumeAndAwaitExit().assertExitCode(10);
+        }
+
         assertThat(result.out().lines()).hasSize(2);
         assertThat(result.out())
                 .as("piped output is tab-separated")
@@ -109,11 +116,15 @@ final class VerifyIT {
 
     @Test
     void sigtermAbortsVerifyCaseAndHealsItsFaults() throws Exception {
-        KvctlRunner.RunningCommand running =
-                kvctl.startCommand("verify", "FailAgree", "Persist3", "Persist1", "--patience", "4");
-        await().atMost(Duration.ofSeconds(150)).until(() -> running.readStderr().contains("kill -9 "));
-        running.process().destroy();
-        KvctlRunner.CommandResult result = running.awaitExit().assertExitCode(143);
+        KvctlRunner.CommandResult result;
+        try (Debugger verify =
+                Debugger.launch(kvctl, "verify", "FailAgree", "Persist3", "Persist1", "--patience", "4")) {
+            verify.runTo("FaultFixture", "startNodes");
+            verify.requestStop();
+            result = verify.resumeAndAwaitExit().assertExitCode(143);
+        }
+
+        assertThat(result.err()).contains("kill -9 ");
         assertThat(result.out())
                 .contains("FailAgree\traft\tpass")
                 .contains("Persist3\traft\tskip")
