@@ -68,7 +68,7 @@ final class RedisClusterTest {
                 String value = "v" + count++;
                 withRetry(() -> {
                     set.accept(key, value);
-                    return null;
+                    return value;
                 });
                 acknowledged.put(key, value);
                 assertThat(withRetry(() -> get.apply(key))).isEqualTo(value);
@@ -81,17 +81,18 @@ final class RedisClusterTest {
          * seconds and report an error. Retrying is safe because a repeated SET writes the same value.
          */
         private static String withRetry(Supplier<String> command) {
-            while (true) {
-                try {
-                    return command.get();
-                } catch (io.lettuce.core.RedisConnectionException | io.lettuce.core.RedisCommandTimeoutException e) {
-                    continue;
-                } catch (RuntimeException e) {
-                    if (!String.valueOf(e.getMessage()).matches("(?s)(CLUSTERDOWN|TRYAGAIN|UNKNOWN) .*")) {
-                        throw e;
-                    }
-                }
-            }
+            return eventually()
+                    .pollDelay(Duration.ZERO)
+                    .pollInSameThread()
+                    .dontCatchUncaughtExceptions()
+                    .ignoreExceptionsMatching(ReadWriteWorker::isTransient)
+                    .until(command::get, reply -> true);
+        }
+
+        private static boolean isTransient(Throwable error) {
+            return error instanceof io.lettuce.core.RedisConnectionException
+                    || error instanceof io.lettuce.core.RedisCommandTimeoutException
+                    || String.valueOf(error.getMessage()).matches("(?s)(CLUSTERDOWN|TRYAGAIN|UNKNOWN) .*");
         }
     }
 

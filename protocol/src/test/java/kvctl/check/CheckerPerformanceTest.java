@@ -15,13 +15,23 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests the checker's performance on one core and prints the timings. The history corresponds to one minute at 2,000
- * operations per second on 200 keys, with about three concurrent operations per key.
+ * Tests the checker's cost in search steps and in CPU time, neither of which depends on other load. The history
+ * corresponds to one minute at 2,000 operations per second on 200 keys, with about three concurrent operations per key.
  */
 @Tag("ci")
 class CheckerPerformanceTest {
     private static final int KEYS = 200;
     private static final int OPERATIONS_PER_KEY = 600;
+    private static final long MAX_TOTAL_STEPS = 5_000_000;
+
+    /** The search polls the time limit of its budget once in this many steps. */
+    private static final int STEPS_PER_POLL = 1024;
+
+    private long steps;
+    private final Budget countingBudget = new Budget(Budget.USUAL.stepsMax(), Budget.USUAL.bytesMax(), () -> {
+        steps += STEPS_PER_POLL;
+        return false;
+    });
 
     private static History generateHistory(int valueCount, ResponseMetadata form, int unknownPercent) {
         List<Operation> all = new ArrayList<>();
@@ -33,44 +43,43 @@ class CheckerPerformanceTest {
     }
 
     @Test
-    void versionOrderCheckOfOneMinuteHistoryTakesUnderTenSeconds() {
-        Map<String, List<Operation>> keys =
-                generateHistory(0, ResponseMetadata.VERSIONS, 0).prepareOperationsByKey();
-        long startNs = System.nanoTime();
-        for (Map.Entry<String, List<Operation>> entry : keys.entrySet()) {
-            Verdict verdict = VersionOrderChecker.check(entry.getKey(), entry.getValue());
-            assertThat(verdict).as(entry.getKey()).isEqualTo(Verdict.OK);
-        }
-        printAndAssertDuration("versions, 120,000 operations", startNs, Duration.ofSeconds(10));
+    void historyWithVersionsNeedsNoSearchSteps() {
+        History history = generateHistory(0, ResponseMetadata.VERSIONS, 0);
+
+        Verdict verdict = Linearizability.check(history, 0);
+
+        assertThat(verdict.kind()).as(verdict.toString()).isEqualTo(Verdict.Kind.OK);
+        assertThat(verdict.counts().byVersions()).isEqualTo(KEYS);
     }
 
     @Test
-    void searchOfOneMinuteHistoryTakesUnderOneMinute() {
+    void searchOfOneMinuteHistoryStaysWithinStepBudget() {
         for (ResponseMetadata form :
                 List.of(ResponseMetadata.VERSIONS, ResponseMetadata.PLAIN, ResponseMetadata.FOREIGN)) {
             for (int valueCount : new int[] {0, 5}) {
                 Map<String, List<Operation>> keys =
                         generateHistory(valueCount, form, 1).prepareOperationsByKey();
-                long startNs = System.nanoTime();
+                steps = 0;
                 keys.forEach((key, operations) -> {
-                    Verdict verdict = Linearizability.checkBySearch(key, operations, Budget.USUAL);
-                    assertThat(verdict).as(key).isEqualTo(Verdict.OK);
+                    Verdict verdict = Linearizability.checkBySearch(key, operations, countingBudget);
+                    assertThat(verdict)
+                            .as("%s, %s, %d values", key, form, valueCount)
+                            .isEqualTo(Verdict.OK);
                 });
-                String description = "search, 120,000 operations, 1 %% unknown, %s, %s"
-                        .formatted(form, valueCount == 0 ? "every value once" : valueCount + " values");
-                printAndAssertDuration(description, startNs, Duration.ofSeconds(60));
+                System.out.println("check: " + form + ", " + valueCount + " values: " + steps + " search steps");
+                assertThat(steps).isLessThan(MAX_TOTAL_STEPS);
             }
         }
     }
 
     @Test
-    void oneMinuteHistoryWithUnknownOutcomesIsCheckedInTenSeconds() {
+    void historyWithUnknownOutcomesStaysWithinStepBudget() {
         History history = generateHistory(0, ResponseMetadata.ALL, 1);
-        long startNs = System.nanoTime();
-        Verdict verdict = Linearizability.check(history);
+
+        Verdict verdict = Linearizability.check(history, countingBudget, MinimumLoad.ANY);
+
         assertThat(verdict.kind()).as(verdict.toString()).isEqualTo(Verdict.Kind.OK);
-        printAndAssertDuration(
-                "all engines, 120,000 operations, 1 % unknown, " + verdict.counts(), startNs, Duration.ofSeconds(10));
+        assertThat(steps).isPositive().isLessThan(MAX_TOTAL_STEPS);
     }
 
     @Test
@@ -93,11 +102,5 @@ class CheckerPerformanceTest {
         System.out.println("check: reading, 300,000 operations: " + elapsed.toMillis() + " ms of CPU");
         assertThat(history.operations()).hasSize(300_000);
         assertThat(elapsed).isLessThan(Duration.ofSeconds(6));
-    }
-
-    private static void printAndAssertDuration(String description, long startNs, Duration limit) {
-        Duration elapsed = Duration.ofNanos(System.nanoTime() - startNs);
-        System.out.println("check: " + description + ": " + elapsed.toMillis() + " ms");
-        assertThat(elapsed).isLessThan(limit);
     }
 }
