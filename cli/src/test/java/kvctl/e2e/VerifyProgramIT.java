@@ -9,68 +9,11 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import kvctl.cluster.view.Poll;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
-/** Grades the example Raft implementation, with and without planted bugs, using {@code kvctl verify --program}. */
-final class VerifyProgramIT {
-    private static final Path EXAMPLES = Path.of("../examples/programs").toAbsolutePath();
-    private static final Path PLANTED_BUGS =
-            Path.of("src/test/resources/kvctl/programs/planted_bugs.py").toAbsolutePath();
-
-    @TempDir
-    Path temp;
-
-    private KvctlRunner kvctl;
-
-    @BeforeEach
-    void setUp() throws Exception {
-        kvctl = new KvctlRunner(temp)
-                .withHomeAndEnvironment(
-                        "home",
-                        List.of("sh", "-c", "cd \"$0\" && exec \"$@\"", temp.toString()),
-                        Map.of("PYTHONPATH", EXAMPLES.toString()));
-    }
-
-    @AfterEach
-    void tearDown() throws Exception {
-        kvctl.cleanUp();
-    }
-
-    private static String programWith(String variants) {
-        return "python3 " + shellQuote(PLANTED_BUGS.toString()) + " " + variants + " {data}"
-                + (variants.contains("snapshot") ? " {snapshot_entries}" : "");
-    }
-
-    /** Grades a program with the given space-separated arguments, and returns the result in JSON. */
-    private KvctlRunner.CommandResult grade(String program, String arguments) throws Exception {
-        return startGrading(program, arguments).awaitExit();
-    }
-
-    private KvctlRunner.RunningCommand startGrading(String program, String arguments) throws Exception {
-        String[] args = ("verify -o json " + arguments + " --program PROGRAM").split(" ");
-        args[args.length - 1] = program;
-        return kvctl.startCommand(args);
-    }
-
-    private static JsonNode row(KvctlRunner.CommandResult result, String scenario) throws Exception {
-        return new JsonMapper()
-                .readTree(result.out()).findParents("verdict").stream()
-                        .filter(row -> row.path("name").asText().equals(scenario))
-                        .findFirst()
-                        .orElseThrow();
-    }
-
+/** Tests the options, error reports and evidence of {@code kvctl verify --program}. */
+final class VerifyProgramIT extends GraderTestBase {
     /** Writes a store in which n0 has all data. It prints {@code debugText} before each message. */
     private String writeUnreplicatedStore(String debugText) throws Exception {
         Files.writeString(temp.resolve("primary.py"), """
@@ -95,94 +38,6 @@ final class VerifyProgramIT {
                     print(json.dumps({"dest": message["src"], "body": reply}), flush=True)
                 """.formatted(debugText));
         return "python3 primary.py";
-    }
-
-    @ParameterizedTest
-    @CsvSource({
-        "none, Operations Concurrent Restart Unreliable Snapshot",
-        "none, IsolatedLeader PausedLeader EvenSplit DelayedAppend DelayedAck DeposedLeader DivergentLog",
-        "none, Figure8 LeaderCrash LostVoteRequests StaleCandidate TwoCandidates VoteAfterRestart DelayedVote",
-        "envelope+forwards+pre-vote+snapshots, Figure8 TwoCandidates VoteAfterRestart DelayedVote Snapshot",
-        "commits-on-progress, EarlierTermAck",
-        "no-op+pre-vote, EarlierTermAck"
-    })
-    void correctProgramPasses(String style, String scenarios) throws Exception {
-        assertThat(grade(programWith(style), scenarios).assertSuccess().out().replaceAll("\\s", ""))
-                .contains("\"failed\":0", "\"skipped\":0");
-        assertThat(temp.resolve("verify-failures")).doesNotExist();
-    }
-
-    @ParameterizedTest
-    @CsvSource({
-        "commits-earlier-terms, Figure8",
-        "checks-term-of-last-entry, EarlierTermAck",
-        "checks-term-of-last-entry+commits-on-progress+pre-vote, EarlierTermAck",
-        "forgets-its-vote, VoteAfterRestart",
-        "votes-twice, TwoCandidates",
-        "votes-for-longest-log, DivergentLog",
-        "counts-old-votes, DelayedVote",
-        "accepts-old-terms, DeposedLeader",
-        "ignores-previous-term, DivergentLog",
-        "always-truncates, DelayedAppend",
-        "follower-forgets-its-log, Restart",
-        "votes-twice+pre-vote, TwoCandidates",
-        "forgets-its-vote+pre-vote, VoteAfterRestart",
-        "counts-old-votes+pre-vote, DelayedVote",
-        "ignores-snapshot-keys, Snapshot",
-        "snapshot-index-lags, Snapshot"
-    })
-    void scenarioFindsTheBugThatItTargets(String bug, String scenario) throws Exception {
-        assertThat(kvctl.run("verify", "--program", programWith(bug), scenario)
-                        .assertExitCode(11)
-                        .out())
-                .contains("Startup\tprogram\tpass", scenario + "\tprogram\tfail");
-    }
-
-    @Tag("alone")
-    @Test
-    void searchPassesACorrectProgram() throws Exception {
-        KvctlRunner.CommandResult result =
-                grade(programWith("envelope+forwards+snapshots"), "Search").assertSuccess();
-
-        assertThat(row(result, "Search").path("figures").path("schedules").asInt())
-                .isPositive();
-    }
-
-    @Tag("alone")
-    @ParameterizedTest
-    @ValueSource(strings = {"acknowledges-its-whole-log", "counts-old-acknowledgements+rpc"})
-    void searchFindsABugThatNoScenarioTargetsAndShrinksItsSchedule(String bug) throws Exception {
-        JsonNode search = row(grade(programWith(bug), "Search --seed 1").assertExitCode(11), "Search");
-
-        Matcher lengths = Pattern.compile("a schedule of (\\d+) steps.*these (\\d+) steps")
-                .matcher(search.path("steps").toString());
-        assertThat(lengths.find()).isTrue();
-        assertThat(Integer.parseInt(lengths.group(2))).isLessThan(Integer.parseInt(lengths.group(1)));
-        assertThat(search.path("failure").asText()).isEqualTo("violation");
-        kvctl.run("check", search.path("evidence").asText() + "/history.json").assertExitCode(11);
-    }
-
-    @Test
-    void scenarioThatDoesNotReachItsSituationDoesNotPass() throws Exception {
-        KvctlRunner.CommandResult result = grade(
-                        programWith("hides-its-term") + " {snapshot_entries}", "TwoCandidates Snapshot --patience 0.3")
-                .assertExitCode(12);
-
-        assertThat(row(result, "TwoCandidates").path("reason").asText()).contains("did not find the term");
-        assertThat(row(result, "Snapshot").path("reason").asText()).contains("the leader sent no snapshot");
-    }
-
-    @Test
-    void hangIsReportedOnceWithTheException() throws Exception {
-        KvctlRunner.CommandResult result = grade(
-                        programWith("stops-after-its-first-term"), "Operations PausedLeader LeaderCrash --patience 0.3")
-                .assertExitCode(10);
-
-        assertThat(row(result, "Startup").path("verdict").asText()).isEqualTo("pass");
-        assertThat(row(result, "Operations").path("verdict").asText()).isEqualTo("pass");
-        assertThat(row(result, "PausedLeader").path("failure").asText()).isEqualTo("hang");
-        assertThat(row(result, "PausedLeader").path("seen").asText()).contains("hangs", "printed 'KeyError: 'votes''");
-        assertThat(row(result, "LeaderCrash").path("reason").asText()).contains("hangs, as in PausedLeader");
     }
 
     @Test
@@ -226,17 +81,6 @@ final class VerifyProgramIT {
     }
 
     @Test
-    void namedMessageTypesMustMatchTheProgram() throws Exception {
-        String arguments = "StaleCandidate --patience 0.3 --message-types vote=vote-reply,append=append,";
-
-        grade(programWith("envelope"), arguments + "request_vote=vote-request").assertSuccess();
-        KvctlRunner.CommandResult misnamed =
-                grade(programWith("envelope"), arguments + "ask=vote-request").assertExitCode(12);
-
-        assertThat(row(misnamed, "StaleCandidate").path("reason").asText()).contains("--message-types");
-    }
-
-    @Test
     void violationInStartupDoesNotSkipOtherScenarios() throws Exception {
         String program = shellQuote(EXAMPLES.resolve("mistakes.py").toString()) + " 1 {data}";
 
@@ -272,22 +116,6 @@ final class VerifyProgramIT {
         assertThat(out)
                 .contains("there is no ./missing", "Startup did not pass")
                 .containsOnlyOnce("\tfail\t");
-    }
-
-    @Test
-    void programThatNeverRespondsFails() throws Exception {
-        Files.writeString(temp.resolve("silent.py"), """
-                import json, sys
-                init = json.loads(input())
-                body = {"type": "init_ok", "in_reply_to": init["body"]["msg_id"]}
-                print(json.dumps({"dest": init["src"], "body": body}), flush=True)
-                sys.stdin.read()
-                """);
-
-        assertThat(kvctl.run("verify", "--program", "python3 silent.py", "--patience", "0.05")
-                        .assertExitCode(10)
-                        .out())
-                .contains("a successful write at n0 or n1 or n2", "n2: no reply");
     }
 
     @Test
