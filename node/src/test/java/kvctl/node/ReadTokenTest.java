@@ -38,14 +38,14 @@ import org.junit.jupiter.api.io.TempDir;
 class ReadTokenTest {
     private static final Credentials READER = new Credentials("reader", null);
 
-    private static final List<String> ALLOWED_COMMANDS = splitCommands("""
+    static final List<String> ALLOWED_COMMANDS = splitCommands("""
             GET k, MGET k {k}2, STRLEN k, GETRANGE k 0 1, SUBSTR k 0 1, GETBIT k 0, EXISTS k {k}2, TOUCH k, TYPE k,
             TTL k, PTTL k, EXPIRETIME k, PEXPIRETIME k, KEYS *, SCAN 0, RANDOMKEY, DBSIZE,
             SUBSCRIBE c, PSUBSCRIBE c*, UNSUBSCRIBE, PUNSUBSCRIBE, PING, ECHO e, HELLO 3, AUTH reader, SELECT 0,
             CLIENT ID, RESET, QUIT, UNWATCH, READONLY, READWRITE, ASKING, CLUSTER SLOTS, TIME, INFO, COMMAND COUNT,
             CONFIG GET save""");
 
-    private static final List<String> REFUSED_COMMANDS = splitCommands("""
+    static final List<String> REFUSED_COMMANDS = splitCommands("""
             SET k 2, SETEX k 9 2, PSETEX k 9 2, GETEX k EX 9, APPEND k 2, SETRANGE k 0 2, SETBIT k 0 1, SETNX new 2,
             GETSET k 2, GETDEL k, INCR k, DECR k, INCRBY k 2, DECRBY k 2, INCRBYFLOAT k 2, MSET k 2, MSETNX new 2,
             DELEX k, DELIFEQ k 1, DEL k, UNLINK k, RENAME k {k}3, RENAMENX k {k}3, COPY k {k}3, EXPIRE k 9,

@@ -48,6 +48,10 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
         if (!isReadableAndWritable(root)) {
             return Optional.of(root);
         }
+        if (!Files.isDirectory(root)) {
+            // Listing a file opens and closes it, which releases this process's POSIX locks on it (HAZARDS D15).
+            return Optional.empty();
+        }
         try (Stream<Path> children = Files.list(root)) {
             // Skip lost+found, which exists at the top of a file system and is owned by the root user.
             return children.limit(MAX_FILES_PER_DIRECTORY)
@@ -55,7 +59,7 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
                     .flatMap(path -> findInaccessiblePath(path).stream())
                     .findFirst();
         } catch (IOException | UncheckedIOException e) {
-            return Optional.empty(); // The path is not a directory, or has just been deleted.
+            return Optional.empty(); // The directory has just been deleted.
         }
     }
 

@@ -18,8 +18,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Ensures that only one process uses a data directory (HAZARDS D15). It holds an operating system lock on the file
  * {@code lock}, which contains the owner's process id.
+ *
+ * <p>On POSIX systems, a process loses its locks on a file when it closes any descriptor of that file, so no other code
+ * in the owner may open it. In case some code does, a background thread keeps renewing a second lock on the same file.
+ * A second file would not help, because code that walks the directory would open both.
  */
-final class DirectoryLock implements AutoCloseable {
+public final class DirectoryLock implements AutoCloseable {
     /**
      * The directories that this process has locked. The set is checked before the lock file is opened, because on POSIX
      * systems closing a second handle to a locked file releases the lock held through the first.
@@ -31,8 +35,14 @@ final class DirectoryLock implements AutoCloseable {
     /** The position of the lock. It is far beyond the pid, because Windows lets no other process read a locked range. */
     private static final long LOCKED_BYTE = 1 << 30;
 
+    /** The first of the two bytes between which the renewed lock alternates, because a JVM cannot lock a byte twice. */
+    private static final long FIRST_RENEWED_BYTE = LOCKED_BYTE + 1;
+
+    private static final long RENEWAL_INTERVAL_MS = 250;
+
     private final Path dir;
     private final FileChannel channel;
+    private @Nullable FileLock renewedLock;
 
     private DirectoryLock(Path dir, FileChannel channel) {
         this.dir = dir;
@@ -44,12 +54,15 @@ final class DirectoryLock implements AutoCloseable {
      *
      * @throws StorageException if the directory is still locked after {@code waitMs}
      */
-    static DirectoryLock acquire(Path directory, int waitMs) throws IOException {
+    public static DirectoryLock acquire(Path directory, int waitMs) throws IOException {
         Path dir = directory.toRealPath();
         long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(waitMs);
         while (true) {
             DirectoryLock lock = tryAcquire(dir);
             if (lock != null) {
+                Thread thread = new Thread(lock::renewUntilClosed, "lock-renewal");
+                thread.setDaemon(true);
+                thread.start();
                 return lock;
             }
             if (System.nanoTime() >= deadline) {
@@ -68,9 +81,11 @@ final class DirectoryLock implements AutoCloseable {
         try {
             channel = FileChannel.open(dir.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
             FileLock lock = channel.tryLock(LOCKED_BYTE, 1, false);
-            if (lock == null) {
+            FileLock probe = lock == null ? null : channel.tryLock(FIRST_RENEWED_BYTE, 2, false);
+            if (probe == null) {
                 return null;
             }
+            probe.release();
             channel.truncate(0);
             channel.write(ByteBuffer.wrap(currentPid().getBytes(StandardCharsets.US_ASCII)));
             acquired = true;
@@ -82,6 +97,30 @@ final class DirectoryLock implements AutoCloseable {
                 }
                 LOCKED_DIRS.remove(dir);
             }
+        }
+    }
+
+    private void renewUntilClosed() {
+        while (channel.isOpen()) {
+            renew();
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RENEWAL_INTERVAL_MS));
+        }
+    }
+
+    /** Moves the renewed lock to its other byte, without a moment in which both are free. */
+    private synchronized void renew() {
+        FileLock previous = renewedLock;
+        boolean holdsFirst = previous != null && previous.position() == FIRST_RENEWED_BYTE;
+        try {
+            FileLock next = channel.tryLock(FIRST_RENEWED_BYTE + (holdsFirst ? 1 : 0), 1, false);
+            if (next != null) {
+                renewedLock = next;
+                if (previous != null) {
+                    previous.release();
+                }
+            }
+        } catch (IOException e) {
+            // The lock has been closed, or the next renewal tries again.
         }
     }
 
@@ -103,7 +142,7 @@ final class DirectoryLock implements AutoCloseable {
     }
 
     @Override
-    public void close() {
+    public synchronized void close() {
         try {
             channel.close();
         } catch (IOException e) {

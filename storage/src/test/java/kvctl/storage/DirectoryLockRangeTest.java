@@ -2,10 +2,12 @@ package kvctl.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import org.junit.jupiter.api.Test;
@@ -20,6 +22,36 @@ final class DirectoryLockRangeTest {
                 FileChannel other = FileChannel.open(dir.resolve("lock"), StandardOpenOption.WRITE)) {
             assertThatThrownBy(other::tryLock).isInstanceOf(OverlappingFileLockException.class);
             assertThat(other.tryLock(0, 1 << 20, false)).isNotNull();
+        }
+    }
+
+    @Test
+    void D15_lockReturnsAfterOwnerClosesAnotherDescriptor(@TempDir Path dir) throws Exception {
+        String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+        Process owner = new ProcessBuilder(
+                        java, "-cp", System.getProperty("java.class.path"), Owner.class.getName(), dir.toString())
+                .start();
+        try {
+            assertThat(owner.inputReader().readLine()).isEqualTo(Long.toString(owner.pid()));
+            await().untilAsserted(() -> assertThatThrownBy(
+                            () -> DirectoryLock.acquire(dir, 0).close())
+                    .hasMessageContaining("is in use by process"));
+        } finally {
+            owner.destroyForcibly().waitFor();
+        }
+        DirectoryLock.acquire(dir, 10_000).close();
+    }
+
+    /** A process that locks a directory and then reads the lock file, which releases its POSIX locks. */
+    static final class Owner {
+        private Owner() {}
+
+        public static void main(String[] args) throws IOException {
+            DirectoryLock lock = DirectoryLock.acquire(Path.of(args[0]), 0);
+            try (lock) {
+                System.out.println(Files.readString(Path.of(args[0], "lock")));
+                System.in.readAllBytes();
+            }
         }
     }
 }

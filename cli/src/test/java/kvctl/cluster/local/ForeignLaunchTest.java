@@ -72,6 +72,12 @@ final class ForeignLaunchTest {
                 (changed.contains("boot") ? OTHER : HERE).bootId(),
                 (changed.contains("pids") ? OTHER : HERE).pidNamespace()));
         assertThat(isForeign(isLocked)).as(situation).isEqualTo(isForeign);
+
+        Path hostLock =
+                Files.createDirectories(ProgramHostDir.forCluster(dir).root()).resolve("lock");
+        assertThat(isForeign(Files.createFile(hostLock), isLocked))
+                .as("%s, with a program", situation)
+                .isEqualTo(isForeign);
     }
 
     @Test
@@ -133,7 +139,11 @@ final class ForeignLaunchTest {
     }
 
     private boolean isForeign(boolean isLocked) throws IOException {
-        try (FileChannel channel = FileChannel.open(dir.dataDir("n1").resolve("lock"), StandardOpenOption.WRITE)) {
+        return isForeign(dir.dataDir("n1").resolve("lock"), isLocked);
+    }
+
+    private boolean isForeign(Path lockFile, boolean isLocked) throws IOException {
+        try (FileChannel channel = FileChannel.open(lockFile, StandardOpenOption.WRITE)) {
             if (isLocked) {
                 channel.lock();
             }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
@@ -16,7 +17,7 @@ import kvctl.text.UserException;
  * invisible here, so they would appear to have died, and no command may change the cluster's directory.
  *
  * <p>Ids alone cannot tell a cloned machine from one that was renamed and rebooted, or a second container from a
- * restarted one. The lock that each node holds on its data directory decides those cases. The ids are still needed,
+ * restarted one. The lock that each node or program host holds decides those cases. The ids are still needed,
  * because some network file systems do not share locks between machines.
  *
  * @param location where the cluster runs, as a phrase such as "on lab01"
@@ -72,7 +73,8 @@ public record ForeignLaunch(ClusterDir dir, String location) {
             return true;
         }
         if (ProgramHostDir.existsIn(dir)) {
-            return sharesKernel && recorded.hasOtherNameThan(current); // External programs hold no locks.
+            Path lock = ProgramHostDir.forCluster(dir).root().resolve("lock"); // Older releases do not create it.
+            return Files.exists(lock) ? isLocked(lock) : sharesKernel && recorded.hasOtherNameThan(current);
         }
         return dir.endpoints().nodes().stream()
                 .anyMatch(node -> isLocked(dir.dataDir(node.name()).resolve("lock")));

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  * HOME/clusters/NAME/stage/process.properties   identifies the host process
+ *                          lock                 locked while the host runs
  *                          stage.out            output of the host's JVM
  *                          NODE.start           request to start the node; the host deletes it when done
  *                          NODE.exit            pid and exit code of the node's last exited process

@@ -23,6 +23,8 @@ import kvctl.node.NodeMain;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.topology.Topology;
 import kvctl.platform.PlatformFiles;
+import kvctl.storage.DirectoryLock;
+import kvctl.storage.common.StorageException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +36,7 @@ public final class ProgramHostMain {
     private static final long POLL_INTERVAL_MS = 20;
     private static final int POLLS_PER_EXIT_CHECK = 25;
     private static final long STOP_TIMEOUT_MS = 3_000;
+    private static final int LOCK_TIMEOUT_MS = 5_000;
 
     private final ClusterDir dir;
     private final Topology topology;
@@ -65,8 +68,15 @@ public final class ProgramHostMain {
     public static void main(String[] args) throws IOException {
         Locale.setDefault(Locale.ROOT); // Other programs parse the output, so it must not depend on the locale.
         NodeMain.initNettyAndLogging();
-        ProgramHostMain main = new ProgramHostMain(
-                new ClusterDir(Path.of(Platform.CURRENT.recoverArguments(ProgramHostMain.class, args)[0])));
+        ClusterDir dir = new ClusterDir(Path.of(Platform.CURRENT.recoverArguments(ProgramHostMain.class, args)[0]));
+        try {
+            // External programs do not lock their data, so the host holds one lock for all of them until it exits.
+            DirectoryLock.acquire(ProgramHostDir.forCluster(dir).root(), LOCK_TIMEOUT_MS);
+        } catch (StorageException e) {
+            System.err.println(e.getMessage() + ".");
+            System.exit(1);
+        }
+        ProgramHostMain main = new ProgramHostMain(dir);
         Runtime.getRuntime().addShutdownHook(new Thread(main::shutdown, "stage-exit"));
         Platform.CURRENT.acceptTerminationRequests();
         Poll.until(Time.FOREVER_MS, POLL_INTERVAL_MS, main::handleRequestsAndCheckExit);
