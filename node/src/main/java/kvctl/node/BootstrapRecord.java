@@ -50,9 +50,9 @@ public final class BootstrapRecord {
         String copyText = readOrEmpty(copyFile);
         String storedText = matchesTopology(copyText) ? copyText : readOrEmpty(file);
         // The older file format has no "controller" and "storage" lines; persist() adds them.
-        boolean isOldFormat = storedText.equals(membershipText);
+        boolean isOldFormat = isSameLayout(storedText, membershipText);
         boolean wouldDiscardDiskData = isOldFormat && isInMemory && Files.exists(dataDirectory.resolve("env"));
-        if (!storedText.equals(expectedText) && !isOldFormat || wouldDiscardDiskData) {
+        if (!matchesTopology(storedText) || wouldDiscardDiskData) {
             throw new NodeException(dataDirectory
                     + " was created with other nodes, groups, shards or storage than the topology now has (now: "
                     + (wouldDiscardDiskData ? "storage memory" : findFirstDifference(storedText))
@@ -69,7 +69,11 @@ public final class BootstrapRecord {
     }
 
     private boolean matchesTopology(String storedText) {
-        return storedText.equals(expectedText) || storedText.equals(membershipText);
+        return isSameLayout(storedText, expectedText) || isSameLayout(storedText, membershipText);
+    }
+
+    private static boolean isSameLayout(String text, String otherText) {
+        return InitialLayout.sortMembers(text).equals(InitialLayout.sortMembers(otherText));
     }
 
     /** Reads a file as UTF-8, tolerating malformed bytes. Returns an empty string if the file does not exist. */
@@ -80,7 +84,7 @@ public final class BootstrapRecord {
     private String findFirstDifference(String storedText) {
         return expectedText
                 .lines()
-                .filter(line -> !storedText.lines().toList().contains(line))
+                .filter(line -> storedText.lines().noneMatch(stored -> isSameLayout(stored, line)))
                 .findFirst()
                 .orElse(
                         storedText.contains("\n" + InitialLayout.PLACEMENT_PREFIX)

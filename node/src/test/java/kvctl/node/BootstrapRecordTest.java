@@ -151,4 +151,12 @@ final class BootstrapRecordTest {
         new BootstrapRecord(pathViaProc, TOPOLOGY).persist();
         assertThat(home.resolve("n2/origin")).isNotEmptyFile();
     }
+
+    @Test
+    void orderOfMembersMayChange() {
+        Topology reordered = new Topology(
+                "demo", TOPOLOGY.shards(), TOPOLOGY.nodes(), List.of(3, 1, 2), TOPOLOGY.groups(), TOPOLOGY.service());
+        assertThatCode(() -> new BootstrapRecord(data, reordered).verifyDataMatchesTopology("n1"))
+                .doesNotThrowAnyException();
+    }
 }

@@ -52,9 +52,9 @@ public final class Controller implements StateMachine {
     /**
      * Creates the controller state machine and loads its state from the tables.
      *
-     * @param initialMap the topology's shard map, which has number 1 and must be the same on all replicas. It defines
-     *     configuration 1 until an entry is applied, and permanently supplies the cluster id, the initial nodes and the
-     *     initial {@link ShardMap#CONTROLLER} group
+     * @param initialMap the topology's shard map, which has number 1 and must be the same on all replicas, except for
+     *     the order of members. It defines configuration 1 until an entry is applied, and permanently supplies the
+     *     cluster id, the initial nodes and the initial {@link ShardMap#CONTROLLER} group
      * @param initialGroups the groups of configuration 1, ordered by id
      * @throws IllegalArgumentException if {@code initialMap} does not have number 1 or has no controller group
      */

@@ -299,7 +299,8 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         ShardMap.Group current = map.group(groupId);
         return initial != null
                 && current != null
-                && !desiredMembership.assignmentOf(current).initialNodeIds().equals(initial.nodeIds());
+                && !new TreeSet<>(desiredMembership.assignmentOf(current).initialNodeIds())
+                        .equals(new TreeSet<>(initial.nodeIds()));
     }
 
     /**

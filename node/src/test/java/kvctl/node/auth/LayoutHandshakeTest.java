@@ -82,6 +82,21 @@ final class LayoutHandshakeTest {
     }
 
     @Test
+    void orderOfMembersIsIgnoredButSentAsListed() throws ProtocolException {
+        Topology sorted = parse("groups: {g1: [n1, n2, n4]}\ncontroller: [n1, n2, n3]", "");
+        Topology rotated = parse("groups: {g1: [n4, n1, n2]}\ncontroller: [n2, n3, n1]", "");
+        assertThat(node(sorted, 3).validateHello(hello(rotated, 1), true)).isNull();
+        assertThat(node(rotated, 1).validateHello(hello(sorted, 3), true)).isNull();
+        assertThat(hello(rotated, 1).layout())
+                .as("the text that release e324afd5 expects from a node with the same file")
+                .endsWith("node 5 n5\ngroup 1 g1 [4, 1, 2]\ncontroller [2, 3, 1]\n");
+
+        Topology other = parse("groups: {g1: [n4, n1, n2]}\ncontroller: [n1]", "");
+        assertThat(node(sorted, 3).validateHello(hello(other, 1), true).message())
+                .contains("but n1 has 'controller [1]'", "Keep the data");
+    }
+
+    @Test
     void olderReleaseWithoutLayoutIsAccepted() {
         assertThat(node(PLAIN, 3).validateHello(Hello.ofPeer("c", 1, "n1", 5), true))
                 .isNull();

@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.controller.DesiredMembership;
@@ -112,7 +113,15 @@ class TopologyMismatchScenarioTest {
         } else {
             assertThat(server.storage().groupIds()).isEmpty();
         }
-        assertThat(isAdmitted).as("admitted").isEqualTo(FREE_PARTS.contains(mutation.part()));
+        boolean isReordered = Set.of("controller", "groups.nodeIds").contains(mutation.part())
+                && memberSets(mutation.topology()).equals(memberSets(EXTENDED));
+        assertThat(isAdmitted).as("admitted").isEqualTo(isReordered || FREE_PARTS.contains(mutation.part()));
+    }
+
+    private static List<Set<Integer>> memberSets(Topology topology) {
+        return topology.shardMap().groups().stream()
+                .map(group -> Set.copyOf(group.nodeIds()))
+                .toList();
     }
 
     private void runAndCompareMaps(long ms) {
@@ -127,7 +136,7 @@ class TopologyMismatchScenarioTest {
         }
     }
 
-    /** Compares all but the addresses, zones and leaders. A refused node keeps revision 0, which it never sends. */
+    /** Compares all but the addresses, zones, leaders and order of members. A refused node keeps revision 0. */
     private void compareMap(SimServer server, ShardMap map) {
         String text = List.of(
                         map.clusterId(),
@@ -136,7 +145,7 @@ class TopologyMismatchScenarioTest {
                         Arrays.toString(map.movingTo()),
                         map.placement(),
                         map.groups().stream()
-                                .map(group -> group.name() + group.nodeIds())
+                                .map(group -> group.name() + new TreeSet<>(group.nodeIds()))
                                 .toList(),
                         map.nodes().stream()
                                 .map(node -> node.nodeId() + node.name())
@@ -203,6 +212,9 @@ class TopologyMismatchScenarioTest {
     void M16_replicaThatMissedItsRemovalIsDeleted(long seed) {
         start(INITIAL, seed);
         cluster.crashNode(3);
+        List<Topology.Group> reordered = List.of(
+                new Topology.Group(1, "g1", List.of(3, 1, 2)), INITIAL.groups().get(1));
+        cluster.server(3).setTopology(ClusterRunParameters.topology(6, 5, 300, 16 << 20, reordered), true);
         place("g1", 1, 2, 4);
         place("controller", 1, 2, 4);
         SimAdmin.awaitDesiredMembership(cluster, TIMEOUT_MS);

@@ -1,5 +1,6 @@
 package kvctl.node.topology;
 
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
@@ -11,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  * 1, and which must therefore be equal on all nodes (HAZARDS M15). Addresses, zones, settings and later changes of the
  * nodes are not part of it, although zones determine the members of groups that the file does not list.
  *
- * <p>The text is stored on disk and sent to peers, so its format must not change. It takes at most 41 KiB.
+ * <p>The text is stored on disk and sent to peers, so its format must not change. It takes at most 41 KiB. It lists
+ * members in the order of the file, because release e324afd5 compares it literally. Comparisons here ignore that order.
  */
 public final class InitialLayout {
     /** Begins the line for a ring. The balanced placement has no line, as in the records of older releases. */
@@ -45,7 +47,25 @@ public final class InitialLayout {
 
     /** Returns whether two nodes may be peers. The layout of an older release is empty, and matches any other. */
     public static boolean areCompatible(String layout, String peerLayout) {
-        return layout.isEmpty() || peerLayout.isEmpty() || layout.equals(peerLayout);
+        return layout.isEmpty()
+                || peerLayout.isEmpty()
+                || layout.equals(peerLayout)
+                || sortMembers(layout).equals(sortMembers(peerLayout));
+    }
+
+    /** Returns the text with the node ids of each group in ascending order. The text may be malformed. */
+    public static String sortMembers(String layout) {
+        String[] lines = layout.split("\n", -1);
+        for (int i = 0; i < lines.length; i++) {
+            String line = lines[i];
+            int start = line.indexOf('[') + 1;
+            if (start > 0 && line.endsWith("]")) {
+                String[] ids = line.substring(start, line.length() - 1).split(", ", -1);
+                Arrays.sort(ids, (a, b) -> a.length() == b.length() ? a.compareTo(b) : a.length() - b.length());
+                lines[i] = line.substring(0, start) + String.join(", ", ids) + "]";
+            }
+        }
+        return String.join("\n", lines);
     }
 
     /** Describes the first difference between two layouts in one line, or returns null if they are compatible. */
@@ -73,7 +93,7 @@ public final class InitialLayout {
     /** Returns the lines by the part that they describe, such as "shards" or "group 2". */
     private static Map<String, String> indexByPart(String layout) {
         Map<String, String> lines = new LinkedHashMap<>();
-        for (String line : layout.split("\n", -1)) {
+        for (String line : sortMembers(layout).split("\n", -1)) {
             String[] tokens = line.split(" ", 3);
             boolean hasId = tokens.length == 3 && (tokens[0].equals("node") || tokens[0].equals("group"));
             lines.put(hasId ? tokens[0] + " " + tokens[1] : tokens[0], line);
