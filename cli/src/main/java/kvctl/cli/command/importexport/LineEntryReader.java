@@ -1,8 +1,13 @@
 package kvctl.cli.command.importexport;
 
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.text.Confusables;
@@ -12,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 /** Reads entries from lines that consist of a key, whitespace and a value that extends to the end of the line. */
 final class LineEntryReader implements EntryReader {
     private static final String FORMAT_LINES_HINT = "--format lines reads every line as it is";
+    private static final String REMOVE_COMMAND_HINT = "leave only the key and its value in each line; ";
     private static final String RUN_SCRIPT_HINT = "to run commands such as 'put city Delhi': kvctl -f FILE; ";
 
     /** Command names that start lines copied from a terminal or from a Redis script. */
@@ -25,13 +31,22 @@ final class LineEntryReader implements EntryReader {
             "//+|/\\*+|[0-9]+[.)]|[-*+>$%\u2022\u2023\u25aa\u25cb\u25cf\u25e6\u00b7\u00bb\u2013\u2014]+");
 
     private static final Pattern OTHER_TOOL_COMMAND =
-            Pattern.compile("(?i)(\\S*/)?(etcdctl|redis-cli|valkey-cli|consul) (\\S+ ){0,8}(put|set) ");
+            Pattern.compile("(?i)(\\S+(ctl|-cli)|\\S+ kv) (\\S+ ){0,8}(put|set) ");
+
+    /** Matches the name of a command or program, followed by at least two arguments. */
+    private static final Pattern COMMAND_SHAPE = Pattern.compile("\\h*+([A-Za-z./][A-Za-z./_-]*+)\\h++\\H++\\h++\\H");
+
+    /** Matches an upper-case name, a key that is quoted or has a prefix such as {@code user:}, and another argument. */
+    private static final Pattern REDIS_COMMAND_SHAPE =
+            Pattern.compile("\\h*+[A-Z.]{3,}+ (\"[^\"]*+\"|[a-z]++:\\w\\S*+) \\S");
+
     private static final Pattern JSON_START = Pattern.compile("\\[? ?\\{ ?\"");
 
     private final ImportLexer text;
     private final boolean isExplicit;
     private final Set<String> warnings;
     private boolean hasWarnedOfInvisible;
+    private boolean isFirstEntry = true;
 
     /**
      * Creates a reader for lines of keys and values.
@@ -62,8 +77,35 @@ final class LineEntryReader implements EntryReader {
                 warnings.add("Lines that begin with # were skipped as comments.");
                 continue;
             }
-            return readEntry(start);
+            String command = isFirstEntry && !isExplicit ? findCommandName(text.peekLines(line -> false)) : null;
+            isFirstEntry = false;
+            return readEntry(start, command);
         }
+    }
+
+    /**
+     * Returns the name of the first command if most lines look like commands, and otherwise null. Keys rarely repeat,
+     * whereas a script begins many lines with the same name.
+     */
+    private static @Nullable String findCommandName(List<String> allLines) {
+        List<String> lines = allLines.stream()
+                .filter(line -> !line.isBlank() && !line.strip().startsWith("#"))
+                .toList();
+        Map<String, List<String>> linesByName = new LinkedHashMap<>();
+        for (String line : lines) {
+            Matcher command = COMMAND_SHAPE.matcher(line);
+            if (command.lookingAt()) {
+                linesByName
+                        .computeIfAbsent(command.group(1), name -> new ArrayList<>())
+                        .add(line);
+            }
+        }
+        linesByName
+                .values()
+                .removeIf(named -> named.size() == 1
+                        && !REDIS_COMMAND_SHAPE.matcher(named.get(0)).lookingAt());
+        int commandCount = linesByName.values().stream().mapToInt(List::size).sum();
+        return commandCount > lines.size() / 2 ? linesByName.keySet().iterator().next() : null;
     }
 
     /**
@@ -80,7 +122,7 @@ final class LineEntryReader implements EntryReader {
         }
     }
 
-    private ImportEntry readEntry(SourceReader.Position start) throws IOException {
+    private ImportEntry readEntry(SourceReader.Position start, @Nullable String command) throws IOException {
         StringBuilder key = new StringBuilder();
         while (!text.isAtLineEnd() && !isSeparator(text.peek())) {
             text.appendToCell(key, text.next(), start);
@@ -94,7 +136,7 @@ final class LineEntryReader implements EntryReader {
         }
         if (!isExplicit) {
             rejectPromptOrListMarker(text, start, key.toString(), value);
-            rejectAmbiguousLine(start, key.toString(), value);
+            rejectAmbiguousLine(start, key.toString(), value, command);
             text.rejectInvisibleCharacters(start, key.toString(), true, FORMAT_LINES_HINT);
             text.rejectInvisibleCharacters(valueStart, value, false, FORMAT_LINES_HINT);
             warnAboutInvisibleCharacter(start, value);
@@ -146,7 +188,8 @@ final class LineEntryReader implements EntryReader {
         }
     }
 
-    private void rejectAmbiguousLine(SourceReader.Position start, String key, String value) {
+    /** Rejects a line that may not be data. {@code command} is not null if the input looks like a script. */
+    private void rejectAmbiguousLine(SourceReader.Position start, String key, String value, @Nullable String command) {
         int lookalikeIndex = ImportLexer.indexOfSeparatorLookalike(key);
         if (key.equals("export") && value.contains("=")
                 || key.endsWith("\\") && value.contains("=")
@@ -155,12 +198,12 @@ final class LineEntryReader implements EntryReader {
         } else if (JSON_START.matcher(key + " " + value).lookingAt()) {
             throw text.syntaxError(start, "Is this JSON?", "if so, delete the lines above it; " + FORMAT_LINES_HINT);
         } else if (OTHER_TOOL_COMMAND.matcher(key + " " + value).lookingAt()) {
-            throw text.syntaxError(
-                    start,
-                    "Is this a command of " + key + "?",
-                    "leave only the key and its value in each line; " + FORMAT_LINES_HINT);
+            throw text.syntaxError(start, "Is this a command of " + key + "?", REMOVE_COMMAND_HINT + FORMAT_LINES_HINT);
         } else if (isKeyValueCommandName(key)) {
             throw text.syntaxError(start, "Is '" + key + "' a command or a key?", RUN_SCRIPT_HINT + FORMAT_LINES_HINT);
+        } else if (command != null) {
+            throw text.syntaxError(
+                    start, "Is '" + command + "' a command or a key?", REMOVE_COMMAND_HINT + FORMAT_LINES_HINT);
         } else if (key.equals("|")) {
             String hint = "name the columns in the first line of the file: | key | value |; " + FORMAT_LINES_HINT;
             throw text.syntaxError(start, "Is this a row of a table?", hint);

@@ -127,6 +127,26 @@ final class ImportTest extends FakeNodeTestBase {
         assertThat(kv.out()).isEqualTo("1,5");
     }
 
+    @Test
+    void commandsOfAnyToolAreRecognizedByTheirShape() throws IOException {
+        assertRejected("HSET \"town:1\" name \"Town 1\"\n", "1:1: Is 'HSET' a command or a key?");
+        assertRejected("SELECT 0\nHSET town:1 size 1\nSADD all:towns 1\n", "1:1: Is 'HSET' a command or a key?");
+        assertRejected("# towns\nhset a f 1\nrpush l a\n\nhset b f 2\n", "2:1: Is 'hset' a command or a key?");
+        assertRejected("./zk.sh create /a 1\n./zk.sh create /b 2\n", "1:1: Is './zk.sh' a command or a key?");
+        assertRejected("consul kv put a 1\n", "1:1: Is this a command of consul?");
+        assertRejected("keydb-cli set a 1\n", "1:1: Is this a command of keydb-cli?");
+        for (String data :
+                List.of("a 1\na 2\n", "motto set it free\n", "START 10:30 am\n", "a x y\nb x y\nc x y\na y z\n")) {
+            assertThat(kv.run("import", writeFile("x", data).toString()))
+                    .as(data)
+                    .isZero();
+        }
+        assertThat(kv.run("import", writeFile("x", "HSET a 1\nHSET b 2\n").toString(), "--format", "lines"))
+                .isZero();
+        kv.run("get", "HSET");
+        assertThat(kv.out()).isEqualTo("b 2");
+    }
+
     /** Each of these inputs has two plausible interpretations, and either one would surprise some users. */
     @Test
     void ambiguousInputIsRejectedUnlessAnOptionResolvesIt() throws IOException {
