@@ -10,6 +10,7 @@ import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.TerminalLineLimit;
 import kvctl.cli.core.output.TerminalSettings;
 import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
@@ -181,6 +182,7 @@ public final class Repl {
             bindHistoryKeys(lineReader);
             bindInterruptKey(lineReader);
             BracketedPaste.install(lineReader);
+            UnbracketedPaste.install(lineReader, this::hasPendingInput);
         }
         return lineReader;
     }
@@ -311,8 +313,8 @@ public final class Repl {
     }
 
     /**
-     * Shows the prompt and reads the next input. Returns an empty string after Ctrl-C, and null at the end of input or
-     * when the REPL is stopped.
+     * Shows the prompt and reads the next input. Returns an empty string after Ctrl-C or a truncated line, and null at
+     * the end of input or when the REPL is stopped.
      */
     private @Nullable String readInput() {
         try {
@@ -321,11 +323,26 @@ public final class Repl {
                 historySearch.reset();
             }
             terminal.resume();
-            return reader.readLine(shownPrompt);
+            // Input that was typed ahead of the prompt has passed through the line buffer of any terminal.
+            boolean isLineBuffered = dumb || hasPendingInput();
+            String text = reader.readLine(shownPrompt);
+            if (isLineBuffered && TerminalLineLimit.hasTruncatedLine(text)) {
+                shell.errorReporter().report(TerminalLineLimit.truncationError());
+                return "";
+            }
+            return text;
         } catch (UserInterruptException e) {
             return stopRequested ? null : "";
         } catch (EndOfFileException e) {
             return null;
+        }
+    }
+
+    private boolean hasPendingInput() {
+        try {
+            return shell.console().in().available() > 0;
+        } catch (IOException e) {
+            return false; // The next read reports the failure.
         }
     }
 

@@ -114,8 +114,9 @@ public final class Console {
         OutputStream out =
                 new BufferedOutputStream(Platform.CURRENT.isStdoutPipe() ? new PipeOutputStream(raw) : raw, 1 << 16);
         OutputStream err = new MonitoredOutputStream(new FileOutputStream(FileDescriptor.err));
+        InputStream stdin = Platform.CURRENT.openStdin();
         // The stream is buffered because FileInputStream.readNBytes queries the file position, which fails on a pipe.
-        InputStream in = new BufferedInputStream(Platform.CURRENT.openStdin());
+        InputStream in = new BufferedInputStream(ttyFlags.in() ? TerminalLineLimit.rejectTruncatedLines(stdin) : stdin);
         Console console = new Console(in, out, err, ttyFlags, System.getenv());
         console.ownsProcess = true;
         console.width = Platform.CURRENT.openConsole();

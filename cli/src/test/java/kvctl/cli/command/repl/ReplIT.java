@@ -297,6 +297,22 @@ final class ReplIT {
                 });
     }
 
+    /** Redrawing the line after each character would take many minutes. */
+    @Test
+    @Order(11)
+    void longPasteWithoutBracketsIsStoredCompletely() throws Exception {
+        clearScreen();
+        terminal.awaitTextAtEnd(PROMPT);
+        Path file = Files.writeString(home.resolve("paste.txt"), " put long " + "y".repeat(100_000) + "\n");
+        terminal.runTmux("load-buffer", file.toString());
+        terminal.runTmux("paste-buffer", "-t", "r");
+        terminal.awaitText("ok  version");
+        terminal.typeLine("get long -o raw | wc -c");
+        terminal.awaitText("100000\n");
+        terminal.typeLine("delete long");
+        terminal.awaitTextAtEnd(PROMPT);
+    }
+
     @Test
     @Order(11)
     void pastedLinesRunAsSeparateCommands() throws Exception {

@@ -59,6 +59,13 @@ final class ReplTest {
     }
 
     @Test
+    void lineThatFillsTheTerminalBufferIsRefused() throws IOException {
+        String fits = "y".repeat(4094 - "put a ".length());
+        assertThat(typeLines("put a " + fits + "y", "put b " + fits + "\ufffd", "put c " + fits, "get a", "get b"))
+                .containsSubsequence("4,095 bytes", "4,095 bytes", "ok  version", "'a' not found", "'b' not found");
+    }
+
+    @Test
     void emptyScanIsExplainedAndRedisOptionsAreAccepted() throws IOException {
         assertThat(typeLines("scan", "SET s v NX")).contains("There are no keys.", "> ok  version 1\n");
     }
