@@ -83,6 +83,24 @@ public record NodeStatus(
             List<String> faults) {
         this(nodeId, name, pid, uptimeMs, incarnation, dataBytes, rssBytes, store, replicas, faults, false, List.of());
     }
+
+    /**
+     * Returns the replicas that count toward the node's health. It omits those that the cluster no longer uses, which
+     * the node keeps until their groups confirm the removal (HAZARDS M16).
+     */
+    @Internal
+    public List<Replica> replicasInUse(ShardMap map) {
+        return replicas.stream().filter(replica -> isInUse(replica, map)).toList();
+    }
+
+    private boolean isInUse(Replica replica, ShardMap map) {
+        ShardMap.Group group = map.group(replica.groupId());
+        boolean isPlaceholder = replica.is(Role.WIPED) || replica.is(Role.NEW);
+        return isPlaceholder
+                || (group != null && group.nodeIds().contains(nodeId))
+                || changingGroups.stream().anyMatch(voters -> voters.groupId() == replica.groupId());
+    }
+
     /**
      * The storage usage of the node's logs and tables.
      *

@@ -186,7 +186,7 @@ final class AdminRoutes {
     }
 
     /**
-     * Returns the readiness response. The node is ready if it is a member, and each of its replicas knows its leader
+     * Returns the readiness response. The node is ready if it is a member, and each replica in use knows its leader
      * and has applied nearly all committed entries.
      */
     private static HttpReply readinessResponse(NodeStatus status, ShardMap map) {
@@ -194,7 +194,7 @@ final class AdminRoutes {
         if (map.nodes().stream().noneMatch(node -> node.nodeId() == status.nodeId())) {
             problems.add(status.name() + " is not a member of the cluster");
         }
-        for (NodeStatus.Replica replica : status.replicas()) {
+        for (NodeStatus.Replica replica : status.replicasInUse(map)) {
             if (replica.is(Role.DIVERGED)) {
                 problems.add(replica.group() + " has a log here that conflicts with its leader's");
             } else if (replica.leaderId() == 0) {

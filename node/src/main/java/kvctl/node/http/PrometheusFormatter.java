@@ -138,13 +138,12 @@ final class PrometheusFormatter {
             gauges(
                     "kvctl_raft_role",
                     "1 for the role that this node has in the group.",
-                    (s, out) -> s.status.replicas().forEach(r -> out.write(1, "group", r.group(), "role", r.role()))),
+                    (s, out) -> s.replicasInUse().forEach(r -> out.write(1, "group", r.group(), "role", r.role()))),
             gauges(
                     "kvctl_raft_copying",
                     "1 while the replica copies the group's data from the others.",
-                    (s, out) -> s.status
-                            .replicas()
-                            .forEach(r -> out.write(s.needsDataCopy(r) ? 1 : 0, "group", r.group()))),
+                    (s, out) ->
+                            s.replicasInUse().forEach(r -> out.write(s.needsDataCopy(r) ? 1 : 0, "group", r.group()))),
             perReplica("kvctl_raft_is_leader", "1 if this node leads the group.", r -> r.is(Role.LEADER) ? 1 : 0),
             perReplica(
                     "kvctl_raft_knows_leader",
@@ -212,6 +211,10 @@ final class PrometheusFormatter {
         List<NodeStatus> statuses() {
             return Stream.concat(Stream.of(status), peerInfo.statuses().stream())
                     .toList();
+        }
+
+        List<Replica> replicasInUse() {
+            return status.replicasInUse(peerInfo.map);
         }
 
         /** Returns a group's replicas on this node and on the peers that responded, by node id. */
@@ -324,7 +327,7 @@ final class PrometheusFormatter {
         return gauges(
                 name,
                 help,
-                (s, out) -> s.status.replicas().forEach(r -> out.write(value.applyAsLong(r), "group", r.group())));
+                (s, out) -> s.replicasInUse().forEach(r -> out.write(value.applyAsLong(r), "group", r.group())));
     }
 
     private static Family perGroup(String name, String help, ToLongBiFunction<MetricsSnapshot, ShardMap.Group> value) {
@@ -355,7 +358,7 @@ final class PrometheusFormatter {
     }
 
     private static void writeFollowerLag(MetricsSnapshot snapshot, PrometheusFormatter out) {
-        for (Replica replica : snapshot.status.replicas()) {
+        for (Replica replica : snapshot.replicasInUse()) {
             for (NodeStatus.Peer peer : replica.peers()) {
                 long lag = replica.lastLogIndex() - peer.matchIndex();
                 String id = Integer.toString(peer.nodeId());

@@ -74,7 +74,7 @@ public record StartupReadinessCheck(Survey survey, ShardMap map, Set<String> sta
         return leaderless.isEmpty()
                 ? started.stream()
                         .map(node ->
-                                ClusterView.nodeNotReadyReason(survey.answers().get(node)))
+                                ClusterView.nodeNotReadyReason(survey.answers().get(node), map))
                         .filter(reason -> reason != null)
                         .findFirst()
                         .orElse("not every node knows the leaders of its groups")

@@ -261,8 +261,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
     }
 
     /** Returns the reason why a node is not ready according to its own status, or null if it is ready. */
-    public static @Nullable String nodeNotReadyReason(NodeStatus status) {
-        for (NodeStatus.Replica replica : status.replicas()) {
+    public static @Nullable String nodeNotReadyReason(NodeStatus status, ShardMap map) {
+        for (NodeStatus.Replica replica : status.replicasInUse(map)) {
             if (replica.lacksLeader()) {
                 return status.name() + " knows no leader of " + replica.group();
             }

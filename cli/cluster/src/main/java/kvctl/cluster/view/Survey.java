@@ -162,7 +162,7 @@ public record Survey(
      */
     public List<String> apart(String node) {
         List<String> apart = new ArrayList<>();
-        for (NodeStatus.Replica replica : answers.get(node).replicas()) {
+        for (NodeStatus.Replica replica : replicasInUse(answers.get(node))) {
             String leader = leader(replica.group());
             String description =
                     apart(replica, leader == null ? 0 : answers.get(leader).nodeId());
@@ -192,7 +192,11 @@ public record Survey(
     public boolean joined(String node) {
         NodeStatus status = answers.get(node);
         return status != null
-                && status.replicas().stream()
+                && replicasInUse(status).stream()
                         .allMatch(replica -> !replica.lacksLeader() && !replica.is(Role.FORGETFUL));
+    }
+
+    private List<NodeStatus.Replica> replicasInUse(NodeStatus status) {
+        return map == null ? status.replicas() : status.replicasInUse(map);
     }
 }

@@ -109,10 +109,10 @@ public final class WaitCommand implements Callable<Integer> {
      * others may be down.
      */
     private @Nullable String findNodeNotReadyReason(String name) {
-        int nodeId = NodeSelector.requireNode(shell.connection().fetchShardMap(), name)
-                .nodeId();
+        ShardMap map = shell.connection().fetchShardMap();
+        int nodeId = NodeSelector.requireNode(map, name).nodeId();
         return ClusterView.nodeNotReadyReason(
-                shell.connection().sendAndAwait(client -> client.admin().statusAsync(nodeId)));
+                shell.connection().sendAndAwait(client -> client.admin().statusAsync(nodeId)), map);
     }
 
     /**

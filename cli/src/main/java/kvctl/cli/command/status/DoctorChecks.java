@@ -135,6 +135,9 @@ final class DoctorChecks {
         checks.checkFailureDomains(diagnosis);
         checks.checkPlacementTasks(diagnosis);
         checks.checkIdleNodes(view);
+        view.nodes().stream()
+                .filter(ClusterView.Node::isUp)
+                .forEach(node -> checks.checkUnusedReplicas(node.status(), view.map()));
         checks.checkPeerConnections(diagnosis);
         checks.checkFilePermissions();
         checks.checkDiskSpace(view, diagnosis);
@@ -313,6 +316,20 @@ final class DoctorChecks {
         }
         checkControllerSize(view.map());
         addOkResultIfNoFindings(text.availability());
+    }
+
+    private void checkUnusedReplicas(NodeStatus status, ShardMap map) {
+        currentCheck = "placement";
+        List<NodeStatus.Replica> unused = new ArrayList<>(status.replicas());
+        unused.removeAll(status.replicasInUse(map));
+        for (NodeStatus.Replica replica : unused) {
+            addFinding(
+                    WARNING,
+                    status.name(),
+                    status.name() + " keeps a replica of " + replica.group() + " that the cluster no longer uses.",
+                    "The node deletes it once the group confirms the removal. If former members of the group are"
+                            + " down, start them or remove them from the cluster.");
+        }
     }
 
     private static boolean storesKeys(ShardMap map, List<GroupDiagnosis> groups) {

@@ -39,7 +39,7 @@ record NodeRow(
         long applied = 0;
         long lag = 0;
         int groupsLed = 0;
-        for (NodeStatus.Replica replica : node.status().replicas()) {
+        for (NodeStatus.Replica replica : node.status().replicasInUse(view.map())) {
             term = Math.max(term, replica.term());
             commit += replica.commitIndex();
             applied += replica.lastApplied();

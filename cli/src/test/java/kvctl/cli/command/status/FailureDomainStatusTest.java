@@ -155,8 +155,22 @@ final class FailureDomainStatusTest {
         assertThat(doctorFindings("nodes: 9", "placement")).isEmpty();
     }
 
+    @Test
+    void doctorNamesReplicaThatTheMapNoLongerLists() {
+        ClusterView before = viewOf("nodes: 3\ngroups: {g1: [n1, n2, n3], g2: [n3]}");
+        ClusterView after = new ClusterView(viewOf("nodes: 3\ngroups: 1").map(), before.nodes());
+        assertThat(doctorFindings(before, "placement")).isEmpty();
+        assertThat(doctorFindings(after, "placement")).singleElement().satisfies(finding -> {
+            assertThat(finding.level()).isEqualTo(DoctorFinding.Level.WARNING);
+            assertThat(finding.text()).startsWith("n3 keeps a replica of g2");
+        });
+    }
+
     private List<DoctorFinding> doctorFindings(String topology, String check) {
-        ClusterView view = viewOf(topology);
+        return doctorFindings(viewOf(topology), check);
+    }
+
+    private List<DoctorFinding> doctorFindings(ClusterView view, String check) {
         DoctorChecks.LocalDiagnostics local = new DoctorChecks.LocalDiagnostics(
                 "test", "kvctl", "0.1.0", 0, false, Map.of(), List.of(), List.of(), null);
         Diagnosis diagnosis = ClusterDiagnoser.of(null).diagnose(view);
