@@ -8,7 +8,21 @@ import org.jline.reader.impl.LineReaderImpl;
  * run until the user presses Enter.
  */
 final class BracketedPaste {
+    private static final int MAX_SUGGESTION_PREFIX_CHARS = 4096;
+
     private BracketedPaste() {}
+
+    /**
+     * Inserts pasted text. A long line turns off suggestions until the next prompt, because JLine compiles the line as a
+     * regular expression to find them, which can take quadratic time.
+     */
+    static void insert(LineReader reader, String text) {
+        reader.getBuffer().write(text);
+        if (reader.getBuffer().length() > MAX_SUGGESTION_PREFIX_CHARS) {
+            reader.setAutosuggestion(LineReader.SuggestionType.NONE);
+            reader.setTailTip("");
+        }
+    }
 
     static void install(LineReaderImpl reader) {
         reader.getWidgets().put(LineReader.BEGIN_PASTE, () -> {
@@ -24,7 +38,7 @@ final class BracketedPaste {
                         LineReaderImpl.BRACKETED_PASTE_END,
                         pasted.length() - LineReaderImpl.BRACKETED_PASTE_END.length());
             }
-            reader.getBuffer().write(normalizeLineEndings(pasted.substring(0, end)));
+            insert(reader, normalizeLineEndings(pasted.substring(0, end)));
             return true;
         });
     }

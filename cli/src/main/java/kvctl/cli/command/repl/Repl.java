@@ -317,6 +317,7 @@ public final class Repl {
      * the end of input or when the REPL is stopped.
      */
     private @Nullable String readInput() {
+        LineReader.SuggestionType suggestionType = reader.getAutosuggestion();
         try {
             shownPrompt = renderPrompt();
             if (historySearch != null) {
@@ -335,6 +336,8 @@ public final class Repl {
             return stopRequested ? null : "";
         } catch (EndOfFileException e) {
             return null;
+        } finally {
+            reader.setAutosuggestion(suggestionType); // A long paste may have turned suggestions off.
         }
     }
 

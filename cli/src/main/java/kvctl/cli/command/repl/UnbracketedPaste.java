@@ -26,7 +26,7 @@ final class UnbracketedPaste {
                     && isPrintable(reader.peekCharacter(PEEK_TIMEOUT_MS))) {
                 pasted.appendCodePoint(reader.readCharacter());
             }
-            reader.getBuffer().write(pasted);
+            BracketedPaste.insert(reader, pasted.toString());
             return isInserted;
         });
     }
