@@ -174,7 +174,7 @@ public final class TestCluster implements AutoCloseable {
                         openFileLimit));
     }
 
-    Path dataDirectory(int nodeId) {
+    public Path dataDirectory(int nodeId) {
         return directory.resolve(topology.node(nodeId).name());
     }
 

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import kvctl.protocol.Change;
 import kvctl.protocol.EntryText;
+import kvctl.protocol.Internal;
 import kvctl.protocol.MemoryUsage;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight;
@@ -32,6 +33,12 @@ public final class AdminClient {
     AdminClient(KvClient client) {
         this.client = client;
         this.calls = client.calls;
+    }
+
+    /** Returns the id that changes when the client moves to another cluster with the same name, or 0 if it is unknown. */
+    @Internal
+    public long lifetimeId() {
+        return calls.dispatcher.lifetimeId();
     }
 
     /** Fetches the latest shard map from any node. The map lists the nodes, the Raft groups and the shards' owners. */

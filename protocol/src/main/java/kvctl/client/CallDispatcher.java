@@ -340,6 +340,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
             }
         } else if (groupId != Call.NO_GROUP && !result.isStale() && !call.allowsAnyReplica()) {
             connections.updateCachedLeader(groupId, attempt.node.nodeId);
+            connections.confirmCluster();
         }
         finish(call, result, null);
     }
@@ -363,9 +364,12 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         }
     }
 
-    /** Starts every call again in the new cluster, except the writes that the old one may have applied. */
+    /**
+     * Starts every call again in the new cluster, except the writes that a cluster that has disappeared may have applied.
+     * A write that went to leftover nodes was meant for the new cluster all along.
+     */
     @Override
-    public void onClusterReplaced() {
+    public void onClusterReplaced(boolean wasOutnumbered) {
         Extension previous = extension;
         extension = null;
         if (previous != null) {
@@ -379,7 +383,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
             scheduleRetry(call, transport.nowMs());
         }
         for (Call call : calls) {
-            if (call.state != State.DONE && call.attempts > 0 && call.outcome.isUnknown()) {
+            if (!wasOutnumbered && call.state != State.DONE && call.attempts > 0 && call.outcome.isUnknown()) {
                 fail(call, ClientErrors.clusterReplacedError(call));
             }
         }

@@ -335,10 +335,13 @@ final class ClientErrors {
                 ? stripFinalPeriod(node.problem)
                 : node.describeSilence("did not respond within " + formatSeconds(nowMs - call.startedMs));
         KvException.Code code = errorCodeOf(node);
-        return KvException.notAppliedError(
+        KvException error = KvException.notAppliedError(
                 code,
                 node.nameAndAddress() + " " + detail + ".",
                 code == KvException.Code.FORBIDDEN ? credentialsHint(detail) : null);
+        return disconnected && node.isForeign()
+                ? error.withHint(new ErrorHint(ErrorHint.Kind.CHECK_FOREIGN_NODE, null, List.of("kvctl doctor")))
+                : error;
     }
 
     private static KvException groupUnavailableError(Call call, ConnectionManager connections, long nowMs) {

@@ -34,8 +34,10 @@ final class ConnectionManager {
         /**
          * Called when a new cluster has taken the place of the client's. The map of the new cluster has been adopted, and
          * no connection to the old one remains.
+         *
+         * @param wasOutnumbered whether the old cluster consisted of leftover nodes that never served the client
          */
-        void onClusterReplaced();
+        void onClusterReplaced(boolean wasOutnumbered);
 
         /** Called when the connection to a node has opened, so the calls that were waiting for it can be sent. */
         void onConnected(NodeLink node);
@@ -88,6 +90,12 @@ final class ConnectionManager {
     /** The id that tells the cluster from others with its name, or 0 until a node has reported one. */
     private volatile long lifetimeId;
 
+    /**
+     * Whether the client has its cluster only from the first node that responded, and no leader has served it yet. That
+     * node may have been left over from an earlier cluster. A sole endpoint is the user's choice, and is not in doubt.
+     */
+    private boolean isClusterProvisional;
+
     private int nextEndpoint;
 
     /**
@@ -114,6 +122,7 @@ final class ConnectionManager {
         this.listener = listener;
         this.health = health;
         this.clusterId = config.clusterId();
+        this.isClusterProvisional = config.endpoints().size() > 1;
         for (String endpoint : config.endpoints()) {
             endpoints.add(linkByAddress(endpoint));
         }
@@ -128,6 +137,11 @@ final class ConnectionManager {
     /** Returns the lifetime id of the cluster, or 0 if no node has reported one. May be called from any thread. */
     long lifetimeId() {
         return lifetimeId;
+    }
+
+    /** Records that a leader has served a call, after which the client stays while any node of its cluster responds. */
+    void confirmCluster() {
+        isClusterProvisional = false;
     }
 
     List<NodeLink> bootstrapEndpoints() {
@@ -509,10 +523,14 @@ final class ConnectionManager {
 
     /**
      * Handles a node of another cluster that has this one's name. The client moves to that cluster only if its own has
-     * disappeared, because the node may merely have taken the port of one that is down.
+     * disappeared, because the node may merely have taken the port of one that is down. A provisional cluster is also
+     * given up if it has fewer nodes than the other one.
      */
     private void onOtherClusterReached(NodeLink node, HelloReply.Accepted hello) {
-        if (hello.map() == null || checkOwnClusterMayRespond(node)) {
+        node.lifetimeId = hello.lifetimeId();
+        int nodesNeededToStay = isClusterProvisional ? countNodesOfOtherCluster(node) : 1;
+        int ownNodes = probeOwnNodes(node);
+        if (hello.map() == null || ownNodes >= nodesNeededToStay) {
             node.link.close();
             onDisconnected(node, Transport.Closed.LOST, describeNamesake());
             return;
@@ -523,36 +541,50 @@ final class ConnectionManager {
                 link.markDisconnected();
             }
             link.nodeId = 0;
+            link.problem = null;
+            link.problemKind = null;
         }
         linksByAddress.values().retainAll(endpoints);
         lifetimeId = hello.lifetimeId();
+        isClusterProvisional = true;
         watermarks = null;
         leaders.clear();
         setShardMap(hello.map());
-        listener.onClusterReplaced();
+        listener.onClusterReplaced(ownNodes > 0);
     }
 
     private String describeNamesake() {
-        return "belongs to another cluster that is also called '" + clusterId + "'";
+        return NodeLink.FOREIGN_PROBLEM + " that is also called '" + clusterId + "'";
     }
 
-    /** Returns whether a node of the client's cluster may still respond, and connects to those not tried recently. */
-    private boolean checkOwnClusterMayRespond(NodeLink except) {
+    /** Returns how many nodes are known to belong to the same cluster as a foreign node, including that node. */
+    private int countNodesOfOtherCluster(NodeLink foreign) {
+        int count = 0;
+        for (NodeLink link : linksById.values()) {
+            if (link.equals(foreign) || link.isForeign() && link.lifetimeId == foreign.lifetimeId) {
+                count++;
+            }
+        }
+        return Math.max(1, count); // The node may have been reached through an alias.
+    }
+
+    /** Returns how many nodes of the client's cluster may still respond, and connects to those not tried recently. */
+    private int probeOwnNodes(NodeLink except) {
         long nowMs = transport.nowMs();
-        boolean mayRespond = false;
+        int count = 0;
         for (NodeLink link : List.copyOf(linksById.values())) {
             boolean isGone = link.state == NodeLink.State.OPEN
                     ? link.lifetimeId != lifetimeId
                     : link.problem != null && link.lastFailureMs >= nowMs - 2 * config.requestTimeoutMs();
             if (!link.equals(except) && !isGone) {
-                mayRespond = true;
+                count++;
                 if (link.state == NodeLink.State.IDLE) {
                     connect(link, nowMs);
                     scheduler.checkNoLaterThan(nowMs + config.requestTimeoutMs());
                 }
             }
         }
-        return mayRespond;
+        return count;
     }
 
     /**

@@ -18,6 +18,8 @@ final class NodeLink {
         OPEN
     }
 
+    static final String FOREIGN_PROBLEM = "belongs to another cluster";
+
     final String address;
 
     /** A loopback address that may be forwarded to the node and is tried first, or null if there is none. */
@@ -99,6 +101,11 @@ final class NodeLink {
             probe.close();
             probe = null;
         }
+    }
+
+    /** Returns whether the last connection was closed because the node reported another cluster's lifetime id. */
+    boolean isForeign() {
+        return problemKind == Transport.Closed.LOST && problem != null && problem.startsWith(FOREIGN_PROBLEM);
     }
 
     boolean hasFailedRecently(long nowMs) {

@@ -20,6 +20,8 @@ public record ErrorHint(Kind kind, @Nullable String subject, List<String> lines)
         ASK_OTHER_NODE,
         /** Read with another client, because a replica has older data than this one has seen. */
         USE_OTHER_CLIENT,
+        /** Examine a node that has the data of another cluster with the same name. */
+        CHECK_FOREIGN_NODE,
         /** Advice that suits every command. */
         OTHER
     }

@@ -31,6 +31,7 @@ final class VirtualTransport implements Transport {
         final int nodeId;
         boolean down;
         boolean paused;
+        long lifetimeId;
         final ArrayDeque<Runnable> backlog = new ArrayDeque<>();
         final List<VirtualLink> links = new ArrayList<>();
 
@@ -269,7 +270,13 @@ final class VirtualTransport implements Transport {
             }
             node.links.add(this);
             deliverToNode(() -> deliverToClient(() -> listener.opened(new HelloReply.Accepted(
-                    Hello.VERSION, "toy", node.nodeId, "n" + node.nodeId, 1, cluster.shardMapSeenBy(node.nodeId)))));
+                    Hello.VERSION,
+                    "toy",
+                    node.nodeId,
+                    "n" + node.nodeId,
+                    1,
+                    cluster.shardMapSeenBy(node.nodeId),
+                    node.lifetimeId))));
         }
 
         @Override

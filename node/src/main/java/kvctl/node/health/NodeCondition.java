@@ -19,6 +19,8 @@ public enum NodeCondition {
     UNKNOWN("unknown"),
     /** Requests to the node time out for an unknown reason, and no other node has heard from it. */
     NOT_RESPONDING("not responding"),
+    /** The process at the node's address has the data of another cluster with the same name. */
+    FOREIGN("foreign"),
     /** The node does not accept connections. */
     DOWN("down");
 

@@ -102,8 +102,15 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                     }
                     return fallbackMap;
                 })
-                .thenCompose(map -> fetchStatuses(client, map, nodeTimeoutMs))
-                .thenCompose(view -> view.refetchIfMapIsStale(client, nodeTimeoutMs));
+                .thenCompose(map -> {
+                    long lifetimeId = client.admin().lifetimeId();
+                    // Contacting all nodes may reveal that the map came from a node of an earlier cluster.
+                    return fetchStatuses(client, map, nodeTimeoutMs)
+                            .thenCompose(
+                                    view -> lifetimeId == 0 || client.admin().lifetimeId() == lifetimeId
+                                            ? view.refetchIfMapIsStale(client, nodeTimeoutMs)
+                                            : fetch(client, fallbackMap, nodeTimeoutMs));
+                });
     }
 
     /** Asks the controller's leader for the map if the cluster is unhealthy, because a node that is cut off has an old one. */

@@ -224,6 +224,7 @@ final class DoctorChecks {
                         WipedNodeDetector.dataLossMessage(name),
                         hintToSentence(WipedNodeDetector.recoveryHint(name)));
             } else if (!node.isUp()
+                    && diagnosed.condition() != NodeCondition.FOREIGN
                     && (diagnosed.process() == null && diagnosed.condition() != NodeCondition.UNKNOWN
                             || diagnosed.rejectsClient())) {
                 // Only the error tells a wrong address or a rejected certificate from a process that has exited.
@@ -445,17 +446,17 @@ final class DoctorChecks {
 
     private void checkPeerConnections(Diagnosis diagnosis) {
         currentCheck = "links";
-        // A link is also refused if one end has lost its disk, which has already been reported.
-        List<String> wiped = diagnosis.nodes().stream()
-                .filter(node -> node.condition() == NodeCondition.WIPED)
+        // A link is also refused if one end has lost its disk or has foreign data, which has already been reported.
+        List<String> reported = diagnosis.nodes().stream()
+                .filter(node -> node.condition() == NodeCondition.WIPED || node.condition() == NodeCondition.FOREIGN)
                 .map(NodeDiagnosis::name)
                 .toList();
         for (NodeDiagnosis node : diagnosis.nodes()) {
             HealthSample sample = samples.get(node.name());
-            List<Vitals.Link> refused = sample == null || wiped.contains(node.name())
+            List<Vitals.Link> refused = sample == null || reported.contains(node.name())
                     ? List.of()
                     : sample.vitals().links().stream()
-                            .filter(link -> !link.refusal().isEmpty() && !wiped.contains(link.peer()))
+                            .filter(link -> !link.refusal().isEmpty() && !reported.contains(link.peer()))
                             .toList();
             refused.forEach(link -> addFinding(
                     PROBLEM,
@@ -479,7 +480,7 @@ final class DoctorChecks {
                                 : "A fault is the cause: " + formatSuggestedCommand("faults") + " lists them.");
             }
         }
-        if (wiped.isEmpty()) {
+        if (reported.isEmpty()) {
             addOkResultIfHealthReportsPass("The nodes that respond reach each other.");
         }
     }

@@ -21,7 +21,7 @@ import picocli.CommandLine.Command;
                 + " share data. The group 'controller' stores no keys; it records which group has which"
                 + " shard. The last lines say which keys are available, what is wrong, and how to undo it."
                 + "%n%nNodes: STATE is up, cut off (it can't reach a majority), down, paused, not responding,"
-                + " unknown (this client can't ask it),"
+                + " unknown (this client can't ask it), foreign (another cluster's data),"
                 + " starting, full (it has no space for writes), wiped (its data is lost) or new (it waits for"
                 + " the others). ROLE names the groups that the node leads, or else its Raft role; an old leader"
                 + " has not noticed yet that it has lost its majority. BEHIND is the number of committed log"

@@ -139,6 +139,7 @@ public final class CauseFinder {
             case PAUSED -> plain.withUndo(text.command("resume " + names));
             case DOWN ->
                 first.process() == null ? plain.withAdvice(logs) : ofExit(nodes, logs, text.command("start " + names));
+            case FOREIGN -> ofForeignNodes(nodes);
             case NOT_RESPONDING -> plain.withAdvice(logs);
             case UNKNOWN ->
                 first.rejectsClient()
@@ -152,6 +153,21 @@ public final class CauseFinder {
                                                 : "A fault or load may be stalling it.");
             case UP, STARTING -> plain;
         };
+    }
+
+    /** Advises discarding data only if the other nodes work, because otherwise they may be the ones that are left over. */
+    private Cause ofForeignNodes(List<NodeDiagnosis> nodes) {
+        Cause cause =
+                Cause.of(subjectAndVerb(nodes, "has", "have") + "the data of another cluster that is also called '"
+                        + diagnosis.map().clusterId() + "'.");
+        if (diagnosis.groups().stream().anyMatch(group -> group.leaderId() == 0)) {
+            return cause.withAdvice("Check the data directories of all nodes: either side may be the outdated one.");
+        }
+        NodeDiagnosis first = nodes.get(0);
+        return first.process() == null
+                ? cause.withAdvice("Restart " + first.name() + " with its own data directory, or with an empty one.")
+                : cause.withAdvice("Replacing a node deletes that data.")
+                        .withHint(text.command("node replace " + first.name()));
     }
 
     private String describePeers(List<NodeDiagnosis> nodes) {

@@ -294,7 +294,10 @@ public final class Diagnosis {
 
     /** Returns whether the cluster may have lost a node for good: it is not running, or no other node reaches it. */
     public boolean mayBeLost(int nodeId) {
-        return node(nodeId) != null && node(nodeId).condition() != NodeCondition.UNKNOWN && !isStalledByFault(nodeId);
+        return node(nodeId) != null
+                && node(nodeId).condition() != NodeCondition.UNKNOWN
+                && node(nodeId).condition() != NodeCondition.FOREIGN
+                && !isStalledByFault(nodeId);
     }
 
     private boolean isStalledByFault(int nodeId) {

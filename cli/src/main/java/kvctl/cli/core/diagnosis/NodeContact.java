@@ -7,6 +7,7 @@ import kvctl.cluster.local.NodeRun;
 import kvctl.node.health.Network;
 import kvctl.node.health.NodeCondition;
 import kvctl.node.health.NodeReport;
+import kvctl.protocol.ErrorHint;
 import kvctl.protocol.FaultEffect;
 import org.jspecify.annotations.Nullable;
 
@@ -22,6 +23,8 @@ public record NodeContact(NodeReport report, NodeRun.@Nullable State process, bo
         NodeCondition condition;
         if (process == NodeRun.State.PAUSED) {
             condition = NodeCondition.PAUSED;
+        } else if (failure.structuredHint().kind() == ErrorHint.Kind.CHECK_FOREIGN_NODE) {
+            condition = NodeCondition.FOREIGN;
         } else if (failure.code() == KvException.Code.UNREACHABLE) {
             condition = process == NodeRun.State.RUNNING ? NodeCondition.STARTING : NodeCondition.DOWN;
         } else {

@@ -1,0 +1,74 @@
+package kvctl.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.stream.IntStream;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import org.junit.jupiter.api.Test;
+
+/** Tests which cluster a client chooses when some nodes have the data of an earlier cluster with the same name. */
+class ForeignNodeTest {
+    private static final long EARLIER = 1_000_000_001L;
+    private static final long CURRENT = 1_000_000_002L;
+
+    @Test
+    void newClientWritesToMajorityWhicheverNodesAreLeftOver() {
+        for (int seed = 0; seed < 250; seed++) {
+            List<Integer> leftovers = List.of(1 + seed % 5, 1 + seed / 5 % 5);
+            VirtualTransport net = createNetwork(seed, leftovers);
+            KvClient client = connect(net, 5);
+
+            net.awaitResult(client.putAsync("k", "v"));
+
+            assertThat(net.cluster.appliedWrites).as("seed %d", seed).isEqualTo(1);
+            assertThat(net.awaitFailure(client.admin().statusAsync(leftovers.get(0))))
+                    .hasMessageContaining("belongs to another cluster");
+            net.awaitResult(client.getAsync("k"));
+        }
+    }
+
+    @Test
+    void clientWithOneEndpointStaysWithThatNode() {
+        VirtualTransport net = createNetwork(1, List.of(1));
+
+        assertThat(net.awaitFailure(connect(net, 1).putAsync("k", "v"))).hasMessageContaining("another cluster");
+        assertThat(net.cluster.appliedWrites).isZero();
+    }
+
+    @Test
+    void clientThatWasServedStaysWithTheLastNodeOfItsCluster() {
+        VirtualTransport net = createNetwork(1, List.of());
+        KvClient client = connect(net, 5);
+        net.awaitResult(client.putAsync("k", "v"));
+        for (int nodeId = 2; nodeId <= 5; nodeId++) {
+            net.nodeState(nodeId).lifetimeId = EARLIER;
+            net.dropConnections(net.nodeState(nodeId));
+        }
+        net.cluster.leaderId = 2;
+
+        assertThat(net.awaitFailure(client.putAsync("k", "w"))).hasMessageContaining("another cluster");
+        assertThat(net.cluster.appliedWrites).isEqualTo(1);
+    }
+
+    private static VirtualTransport createNetwork(long seed, List<Integer> leftovers) {
+        FakeCluster cluster = new FakeCluster(1, 1, 2, 3, 4, 5);
+        cluster.leaderId = IntStream.rangeClosed(1, 5)
+                .filter(id -> !leftovers.contains(id))
+                .findFirst()
+                .orElseThrow();
+        cluster.interceptor = (nodeId, request) -> leftovers.contains(nodeId) && !(request instanceof Request.GetMap)
+                ? new Response.Refused(Response.Code.NOT_LEADER, "No leader is known.", 0)
+                : null;
+        VirtualTransport net = new VirtualTransport(cluster, seed);
+        net.nodes.values().forEach(node -> node.lifetimeId = leftovers.contains(node.nodeId) ? EARLIER : CURRENT);
+        return net;
+    }
+
+    private static KvClient connect(VirtualTransport net, int endpointCount) {
+        return KvClient.builder()
+                .endpoints(List.copyOf(net.nodes.keySet()).subList(0, endpointCount))
+                .build(net);
+    }
+}
