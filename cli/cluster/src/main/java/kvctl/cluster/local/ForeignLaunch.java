@@ -81,7 +81,7 @@ public record ForeignLaunch(ClusterDir dir, String location) {
     }
 
     /** Probes a lock. It is synchronized because a JVM cannot hold two locks on one file. */
-    private static synchronized boolean isLocked(Path file) {
+    static synchronized boolean isLocked(Path file) {
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
             return channel.tryLock(0, Long.MAX_VALUE, true) == null;
         } catch (OverlappingFileLockException e) {

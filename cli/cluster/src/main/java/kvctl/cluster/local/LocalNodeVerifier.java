@@ -11,7 +11,7 @@ import kvctl.protocol.Internal;
 /**
  * Recognizes the nodes of a local cluster. A name and a port do not identify a node, because another user's cluster may
  * have both while this one is stopped. The incarnation of the node's data directory does, and every release reports it
- * in its handshake (HAZARDS T7).
+ * in its handshake (HAZARDS T7). A copy of the directory has the same incarnation, so this one must also be in use.
  */
 @Internal
 public final class LocalNodeVerifier implements NodeVerifier {
@@ -50,7 +50,11 @@ public final class LocalNodeVerifier implements NodeVerifier {
     public boolean isOwnNode(Endpoints.Node node, long incarnation) {
         OptionalLong stored = HardStateSlots.readIncarnation(dir.dataDir(node.name()));
         if (stored.isPresent()) {
-            return stored.getAsLong() == incarnation;
+            // The lock is the cheapest evidence, and also covers a node that was started by hand.
+            return stored.getAsLong() == incarnation
+                    && (ForeignLaunch.isLocked(dir.dataDir(node.name()).resolve("lock"))
+                            || dir.state(node.name()).alive()
+                            || ForeignLaunch.find(dir).isPresent());
         }
         // An external program has no hard state, and that of a running node may have been deleted or corrupted.
         try {
