@@ -16,12 +16,13 @@ import java.util.Set;
 import java.util.stream.Stream;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.NodeRun;
 import kvctl.e2e.KvctlRunner.CommandResult;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs every command for a stopped cluster while another cluster with the same name holds its port. */
+/** Checks that no command reaches another cluster that has taken the port of its own, or has become the current one. */
 final class NamesakeClusterIT {
     private static final String SECRET = "value-of-the-other-cluster";
 
@@ -115,13 +116,7 @@ final class NamesakeClusterIT {
         KvctlRunner own = new KvctlRunner(directory.resolve("own"));
         KvctlRunner other = new KvctlRunner(directory.resolve("other"));
         try {
-            own.startCluster("--nodes", "1", "--groups", "1");
-            own.run("put", "city", "Delhi").assertSuccess();
-            own.run("backup", directory + "/own.backup").assertSuccess();
-            own.run("checkpoint", "save", "first").assertSuccess();
-            own.run("cluster", "down").assertSuccess();
-            Files.writeString(directory.resolve("keys.tsv"), "key\tvalue\ncity\tAgra\n");
-            Files.writeString(directory.resolve("tls.yaml"), "nodes: 1\ntls: certs\ntokens: tokens\n");
+            createStoppedCluster(own);
             other.run("cluster", "up", "-d", "--wait", "120s", "--nodes", "1", "--base-port", "" + own.basePort())
                     .assertSuccess();
             other.run("put", "city", SECRET).assertSuccess();
@@ -145,6 +140,104 @@ final class NamesakeClusterIT {
             own.cleanUp();
             other.cleanUp();
         }
+    }
+
+    @Test
+    void noCommandOfScriptFollowsChangeOfCurrentCluster() throws Exception {
+        KvctlRunner kvctl = new KvctlRunner(directory.resolve("own"));
+        try {
+            createStoppedCluster(kvctl);
+            int port = kvctl.basePort() + 5;
+            kvctl.run("cluster", "up", "bystander", "-d", "--wait=120s", "--nodes=1", "--base-port=" + port)
+                    .assertSuccess();
+            kvctl.run("put", "city", SECRET).assertSuccess();
+            ClusterDir other = kvctl.clusterDir("bystander");
+
+            List<String> lines = new ArrayList<>(commandLines());
+            lines.removeIf(line -> line.startsWith("lock ")); // Scripts cannot run it.
+            // A nemesis needs a running cluster, and controls its processes through a second shell.
+            lines.add("cluster restart --timeout 60s\n"
+                    + "nemesis run --faults kill --no-keep-quorum --every 500ms --for 500ms --timeout 60s");
+            for (String line : lines) {
+                List<Object> before = describeState(other, port);
+                CommandResult result = runAfterChangeOfCurrentCluster(kvctl, line.replace("DIR", directory.toString()));
+                String output = result.out() + result.err();
+
+                assertThat(result.code())
+                        .as("%s: %s", line, output)
+                        .isNotIn(ExitCode.USAGE.code(), ExitCode.INTERNAL.code());
+                assertThat(describeState(other, port)).as(line).isEqualTo(before);
+                if (!line.equals("cluster list")) {
+                    assertThat(output.replace("other clusters here: bystander", ""))
+                            .as(line)
+                            .doesNotContain(SECRET, "bystander", ":" + port);
+                }
+                if (kvctl.clusterDir("demo").running()) {
+                    kvctl.run("cluster", "down", "demo").assertSuccess();
+                }
+            }
+            assertThat(kvctl.clusterDir("demo").run("n1").orElseThrow().changes())
+                    .extracting(NodeRun.Change::state)
+                    .endsWith(NodeRun.State.KILLED, NodeRun.State.RUNNING, NodeRun.State.STOPPED);
+        } finally {
+            kvctl.cleanUp();
+        }
+    }
+
+    /** Runs a script that starts with the cluster {@code demo}, and in which another process then selects the other one. */
+    private CommandResult runAfterChangeOfCurrentCluster(KvctlRunner kvctl, String line) throws Exception {
+        kvctl.clusterDir("demo").choose();
+        Path current = directory.resolve("own/current");
+        CommandResult result = kvctl.run("--timeout=1s", "-e", "echo bystander \\| tee " + current, "-e", line);
+        assertThat(result.out()).as(line).startsWith("bystander");
+        return new CommandResult(result.code(), result.out().replaceFirst("bystander", ""), result.err());
+    }
+
+    private static List<Object> describeState(ClusterDir dir, int port) throws IOException {
+        assertThat(dir.state("n1")).isEqualTo(NodeRun.State.RUNNING);
+        return List.of(dir.run("n1"), dir.endpoints(), Files.getLastModifiedTime(dir.root()), requestCounters(port));
+    }
+
+    @Test
+    void stoppedClusterAndItsRunningCopyAreKeptApart() throws Exception {
+        KvctlRunner original = new KvctlRunner(directory.resolve("own"));
+        KvctlRunner copy = new KvctlRunner(directory.resolve("copy"));
+        try {
+            createStoppedCluster(original);
+            try (Stream<Path> paths = Files.walk(directory.resolve("own"))) {
+                for (Path path : paths.toList()) {
+                    Files.copy(
+                            path,
+                            directory
+                                    .resolve("copy")
+                                    .resolve(directory.resolve("own").relativize(path)));
+                }
+            }
+            assertWriteIsRejected(copy, original);
+            assertWriteIsRejected(original, copy);
+        } finally {
+            original.cleanUp();
+            copy.cleanUp();
+        }
+    }
+
+    private static void assertWriteIsRejected(KvctlRunner stopped, KvctlRunner running) throws Exception {
+        running.run("cluster", "up", "--detach", "--wait=120s").assertSuccess();
+        assertThat(stopped.run("put", "city", "Agra").err())
+                .contains("No cluster 'demo' is running here.", "belongs to another cluster");
+        assertThat(running.run("get", "city").assertSuccess().out()).contains("Delhi");
+        running.run("cluster", "down").assertSuccess();
+    }
+
+    /** Creates the cluster {@code demo}, and the files that {@link #ARGUMENTS} names. */
+    private void createStoppedCluster(KvctlRunner own) throws Exception {
+        own.startCluster("--nodes", "1", "--groups", "1");
+        own.run("put", "city", "Delhi").assertSuccess();
+        own.run("backup", directory + "/own.backup").assertSuccess();
+        own.run("checkpoint", "save", "first").assertSuccess();
+        own.run("cluster", "down").assertSuccess();
+        Files.writeString(directory.resolve("keys.tsv"), "key\tvalue\ncity\tAgra\n");
+        Files.writeString(directory.resolve("tls.yaml"), "nodes: 1\ntls: certs\ntokens: tokens\n");
     }
 
     /** Returns a command line for each command of the table. The command that deletes the cluster comes last. */

@@ -398,6 +398,11 @@ public record ClusterDir(Path root) {
         return lastRestoreMarkerFile().toFile().lastModified();
     }
 
+    /** Returns when the endpoints were last written, in milliseconds since the epoch, or 0 if the file is missing. */
+    public long endpointsModifiedMs() {
+        return endpointsFile().toFile().lastModified();
+    }
+
     Path endpointsFile() {
         return root.resolve("cluster.properties");
     }

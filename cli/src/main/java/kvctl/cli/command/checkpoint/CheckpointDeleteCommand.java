@@ -7,7 +7,6 @@ import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.KvctlHome;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -41,8 +40,7 @@ final class CheckpointDeleteCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        ClusterDir dir = ClusterDir.selected(
-                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
+        ClusterDir dir = shell.selection().localCluster();
         Checkpoint checkpoint = Checkpoint.requireExisting(dir, name);
         if (!yes && !ConfirmPrompt.confirm(shell, "Delete checkpoint '" + name + "' of '" + dir.name() + "'?")) {
             throw new UserException(

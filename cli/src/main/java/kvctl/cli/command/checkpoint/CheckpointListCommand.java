@@ -10,7 +10,6 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.CheckpointManifest;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.protocol.Request;
 import kvctl.text.UserException;
@@ -38,8 +37,7 @@ final class CheckpointListCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ClusterDir dir = ClusterDir.selected(
-                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
+        ClusterDir dir = shell.selection().localCluster();
         List<Checkpoint> all = Checkpoint.listAll(dir);
         try (RowWriter rows = shell.openRowWriter(
                 "checkpoint-list",

@@ -18,7 +18,6 @@ import kvctl.cluster.local.CheckpointManifest;
 import kvctl.cluster.local.CheckpointRestore;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.cluster.process.NodeProcessManager;
@@ -77,8 +76,7 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
-        ClusterDir dir = ClusterDir.selected(
-                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
+        ClusterDir dir = shell.selection().localCluster();
         Checkpoint checkpoint = Checkpoint.requireExisting(dir, name);
         CheckpointManifest manifest = checkpoint.manifest();
         String saved = Instant.ofEpochMilli(manifest.savedMs()).toString();

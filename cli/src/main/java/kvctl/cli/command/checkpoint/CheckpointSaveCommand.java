@@ -24,7 +24,6 @@ import kvctl.cluster.local.CheckpointManifest;
 import kvctl.cluster.local.CheckpointStagingDir;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.NodeRun.State;
@@ -76,8 +75,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        ClusterDir dir = ClusterDir.selected(
-                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
+        ClusterDir dir = shell.selection().localCluster();
         Checkpoint checkpoint = Checkpoint.forName(dir, name);
         return ClusterLock.withLock(shell, dir, () -> save(dir, checkpoint));
     }

@@ -221,6 +221,7 @@ final class ClusterUpCommand implements Callable<Integer> {
                 return stop.exitCode();
             }
             ClusterDir.chooseNone(home);
+            shell.selection().pin(plan.dir());
             ClusterStartPlan started = new ClusterStartPlan(plan.dir(), boot.topology(), plan.existing());
             return reportStartupAndSupervise(started, boot, before, progress.elapsedMs(), stop);
         }
@@ -403,9 +404,11 @@ final class ClusterUpCommand implements Callable<Integer> {
                     ? existingName
                     : ClusterDir.known(home, existingName).name();
         }
-        return name != null || file != null || programOptions.toProgram(0) != null
-                ? name
-                : shell.settings().cluster();
+        if (name != null || file != null || programOptions.toProgram(0) != null) {
+            return name;
+        }
+        boolean hasTopologyOptions = nodes != null || groups != null || basePort != null;
+        return (hasTopologyOptions ? shell.settings() : shell.selection().pinnedSettings()).cluster();
     }
 
     /** Returns whether the argument names a topology file. An existing cluster of that name takes precedence. */

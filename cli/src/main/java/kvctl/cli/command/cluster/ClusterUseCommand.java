@@ -34,14 +34,14 @@ final class ClusterUseCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         ClusterDir dir = ClusterDir.known(KvctlHome.locate(shell.console().env()), name);
         dir.choose();
+        shell.selection().pin(dir);
         if (shell.isRepl()) {
             shell.setBaseSettings(shell.baseSettings().withCluster(name));
         }
         String scriptCluster = shell.baseSettings().cluster();
         if (scriptCluster == null) {
-            // Disconnect, or a script that names no cluster would keep its connection to the previously selected
-            // cluster.
-            shell.disconnect();
+            // A co-location with a node of the previous cluster must end.
+            shell.selection().disconnect();
         }
         shell.printInfo("Commands without -c now go to '" + name + "'."
                 + (dir.running() ? "" : " It is not running; kvctl cluster up " + name + " starts it."));

@@ -12,12 +12,15 @@ final class CurrentCluster {
     private CurrentCluster() {}
 
     /**
-     * Returns the cluster selected in the REPL or by the environment, or else this machine's current cluster. Returns
+     * Returns the cluster of the REPL, the script or the environment, or else this machine's current cluster. Returns
      * empty if it cannot be determined.
      */
     static Optional<ClusterDir> resolve(Shell shell) {
         Path home = KvctlHome.locate(shell.console().env());
-        String selected = shell.baseSettings().cluster();
+        String named = shell.baseSettings().cluster();
+        String selected = named == null && shell.scriptPosition() != null
+                ? shell.selection().pinnedName()
+                : named;
         try {
             return selected == null
                     ? ClusterDir.current(home)

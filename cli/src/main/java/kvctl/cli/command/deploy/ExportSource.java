@@ -3,7 +3,6 @@ package kvctl.cli.command.deploy;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
-import kvctl.cli.core.shell.ClusterSelection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.InitialTopologyFactory;
@@ -29,11 +28,11 @@ final class ExportSource {
      */
     static Topology read(Shell shell, @Nullable Path file, boolean isRenamed) {
         String cluster = shell.settings().cluster();
-        boolean isRemote = ClusterSelection.isRemoteCluster(shell);
+        boolean isRemote = shell.selection().isRemote();
         if (file == null) {
             return isRemote
                     ? readRemoteCluster(shell, null)
-                    : readLocalCluster(shell, ClusterSelection.localCluster(shell));
+                    : readLocalCluster(shell, shell.selection().localCluster());
         }
         // A cluster that only the environment names may have nothing to do with the file.
         boolean isRequested = isRemote

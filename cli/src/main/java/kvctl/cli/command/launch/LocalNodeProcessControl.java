@@ -6,7 +6,6 @@ import java.util.List;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.RunningCluster;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.node.topology.Topology;
@@ -39,8 +38,7 @@ public record LocalNodeProcessControl(Shell shell) implements RunningCluster.Pro
 
     private void withClusterLock(ClusterDirAction action) {
         try {
-            ClusterDir dir = ClusterDir.selected(
-                    KvctlHome.locate(shell.console().env()), shell.settings().cluster());
+            ClusterDir dir = shell.selection().localCluster();
             ClusterLock.withLock(shell, dir, () -> {
                 action.run(dir);
                 return null;

@@ -6,7 +6,6 @@ import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.KvctlHome;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -49,9 +48,7 @@ final class ClusterRestartCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        ClusterDir dir = ClusterDir.selected(
-                KvctlHome.locate(shell.console().env()),
-                name != null ? name : shell.settings().cluster());
+        ClusterDir dir = shell.selection().localCluster(name);
         return new NodeProcessCommand(shell, CommandTable.lookup("restart"))
                 .applyActionToAllNodes(dir, restartOptions, LocalNodeStarter.startTimeoutMs(shell, wait));
     }

@@ -73,8 +73,7 @@ final class ClusterStatusCommand implements Callable<Integer> {
         Path home = KvctlHome.locate(shell.console().env());
         List<ClusterDir> dirs = all
                 ? ClusterDir.all(home).stream().filter(ClusterDir::exists).toList()
-                : List.of(ClusterDir.selected(
-                        home, name != null ? name : shell.settings().cluster()));
+                : List.of(shell.selection().localCluster(name));
         try (RowWriter rows = shell.openRowWriter(
                 "cluster-status",
                 Column.ofText("cluster"),

@@ -9,7 +9,6 @@ import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.options.TopologyFiles;
-import kvctl.cli.core.shell.ClusterSelection;
 import kvctl.cli.core.shell.ReplicaChange;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
@@ -43,7 +42,7 @@ final class LocalMembershipManager {
 
     LocalMembershipManager(Shell shell) {
         this.shell = shell;
-        this.dir = ClusterSelection.localCluster(shell);
+        this.dir = shell.selection().localCluster();
         ForeignLaunch.requireAbsent(dir); // Some commands change the membership before they take the lock.
         this.restoredMs = dir.restoredMs();
         this.topology = StoredTopology.read(dir);
@@ -247,7 +246,7 @@ final class LocalMembershipManager {
         }
         shell.printInfo(
                 "These nodes do not respond, so replicas can't move to them yet: " + String.join(", ", unresponsive)
-                        + (ClusterSelection.isRemoteCluster(shell)
+                        + (shell.selection().isRemote()
                                 ? ". Start them with kvctl node run, on their machines"
                                 : ". Start them: kvctl start " + String.join(" ", unresponsive))
                         + ". If they are lost: kvctl rebalance --without " + String.join(",", unresponsive));

@@ -15,7 +15,6 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.process.LogTail;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.node.topology.Topology;
@@ -67,8 +66,7 @@ final class LogsCommand implements Callable<Integer> {
         if (count < 0) {
             throw UserException.usage("-n must be 0 or more, not " + count + ".", null);
         }
-        ClusterDir dir = ClusterDir.selected(
-                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
+        ClusterDir dir = shell.selection().localCluster();
         List<String> names =
                 dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList();
         List<String> selected = node == null ? names : List.of(node);

@@ -100,8 +100,7 @@ public final class NodeProcessCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
-        ClusterDir dir = ClusterDir.selected(
-                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
+        ClusterDir dir = shell.selection().localCluster();
         return applyActionToSelectedNodes(dir, waitMs);
     }
 

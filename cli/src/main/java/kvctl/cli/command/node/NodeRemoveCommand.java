@@ -7,7 +7,6 @@ import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.ClusterSelection;
 import kvctl.cli.core.shell.ReplicaChange;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
@@ -58,8 +57,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        LocalMembershipManager cluster =
-                ClusterSelection.isRemoteCluster(shell) ? null : new LocalMembershipManager(shell);
+        LocalMembershipManager cluster = shell.selection().isRemote() ? null : new LocalMembershipManager(shell);
         boolean wasRemoved = cluster != null && !cluster.hasLeftoversOfRemovedNode(name) && wasRemoved(cluster);
         if (wasRemoved) {
             shell.printInfo("Node '" + name + "' was already removed.");

@@ -12,7 +12,6 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.KvctlHome;
 import kvctl.node.topology.Topology;
 import kvctl.platform.PlatformFiles;
 import kvctl.text.Durations;
@@ -56,8 +55,7 @@ final class RepairCorruptNodeCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         long startNs = System.nanoTime();
-        ClusterDir dir = ClusterDir.selected(
-                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
+        ClusterDir dir = shell.selection().localCluster();
         Topology topology = NodeProcessCommand.readTopology(dir);
         Topology.Node node = topology.present(name);
         if (node == null) {

@@ -288,12 +288,10 @@ public final class Repl {
         return ExitCode.OK.code();
     }
 
-    /**
-     * Binds the REPL session to the cluster that the background status poller found, unless a cluster is already
-     * selected. Otherwise commands would go to a different cluster as soon as one is started.
-     */
+    /** Names the pinned cluster in the settings, so that the status poller and suggested commands use it too. */
     private void pinCurrentCluster() {
-        String name = poller.latest().name();
+        shell.selection().pinCurrent();
+        String name = shell.selection().pinnedName();
         if (shell.baseSettings().cluster() == null && name != null) {
             shell.setBaseSettings(shell.baseSettings().withCluster(name));
             syncPollerWithSelectedCluster();

@@ -91,6 +91,7 @@ public final class ScriptRunner {
      * @return 0, or the exit code of the first command that failed
      */
     public int runAll(List<ScriptSourceArgument> lines, List<ScriptSourceArgument> files) {
+        shell.selection().pinCurrent();
         List<ScriptSourceArgument> all = Stream.concat(lines.stream(), files.stream())
                 .sorted(Comparator.comparingInt(ScriptSourceArgument::sequence))
                 .toList();

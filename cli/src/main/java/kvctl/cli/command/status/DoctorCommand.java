@@ -75,7 +75,7 @@ public final class DoctorCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         shell.rejectRawFormat("doctor");
-        Target target = Target.resolve(shell.console().env(), shell.settings());
+        Target target = shell.selection().target();
         List<DoctorFinding> findings = new ArrayList<>(runChecks(target));
         UnappliedChanges changes = target.dir() == null ? null : UnappliedChanges.find(target.dir());
         if (changes != null) {

@@ -166,7 +166,7 @@ final class SettingsDiff {
         checkNodesCanStart(shell, nodes);
         shell.printInfo("Applying " + String.join(", ", names) + " " + describeRestart() + ".");
         if (needsSimultaneousRestart()) {
-            shell.disconnect();
+            shell.selection().disconnect();
             new LocalNodeStarter(shell, dir, target).restart(nodes, this::writeTarget, waitMs);
             return List.of();
         }

@@ -1,6 +1,7 @@
 package kvctl.cli.core.shell;
 
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -40,41 +41,63 @@ public final class ClusterConnection implements AutoCloseable {
     private long requestStartNs;
 
     private final Shell shell;
-    private final String requestedCluster;
+    private final GlobalSettings requested;
     private final Target target;
     private final KvClient client;
     private final long restoredMs;
+    private long endpointsModifiedMs;
     private @Nullable ShardMap map;
     private @Nullable FailureExplainer explainer;
     private boolean stale;
 
-    private ClusterConnection(Shell shell, String requestedCluster, Target target, int colocatedNodeId) {
-        this.shell = shell;
-        this.requestedCluster = requestedCluster;
-        this.target = target;
-        this.client = shell.createClient(target, shell.settings().requestTimeoutMs(), colocatedNodeId);
-        this.restoredMs = lastCheckpointRestoreMs();
-    }
-
     /**
-     * Connects to the cluster that the shell's settings name.
+     * Connects to the cluster that the settings name.
      *
      * @param colocatedNodeId the node whose network faults also apply to this client, or 0 for none
      * @throws UserException if the cluster is not known on this machine
      */
-    static ClusterConnection open(Shell shell, int colocatedNodeId) {
-        String requestedCluster = shell.settings().cluster();
-        return new ClusterConnection(
-                shell, requestedCluster, Target.resolve(shell.console().env(), shell.settings()), colocatedNodeId);
+    ClusterConnection(Shell shell, GlobalSettings requested, int colocatedNodeId) {
+        this.shell = shell;
+        this.requested = requested;
+        this.target = Target.resolve(shell.console().env(), requested);
+        this.client = shell.createClient(target, requested.requestTimeoutMs(), colocatedNodeId);
+        this.restoredMs = lastCheckpointRestoreMs();
+        this.endpointsModifiedMs = readEndpointsModifiedMs();
     }
 
     /**
-     * Returns whether this connection can be reused for the named cluster. It cannot be reused after all nodes were
+     * Returns whether this connection can be reused with these settings. It cannot be reused after all nodes were
      * unreachable, because the cluster may have restarted at different addresses. The same applies after a checkpoint
      * was restored, because the client would wait for the newer state that it had already seen.
      */
-    boolean isReusableFor(String cluster) {
-        return !stale && Objects.equals(requestedCluster, cluster) && lastCheckpointRestoreMs() == restoredMs;
+    boolean isReusableFor(GlobalSettings settings) {
+        return !stale
+                && Objects.equals(requested.cluster(), settings.cluster())
+                && Objects.equals(requested.auth().tokenFile(), settings.auth().tokenFile())
+                && Objects.equals(requested.auth().tls(), settings.auth().tls())
+                && lastCheckpointRestoreMs() == restoredMs
+                && revalidateTarget();
+    }
+
+    /**
+     * Returns whether the credentials and an address are still those of the cluster, which may have been purged and
+     * created again. The files are read only after a change, because this runs for every line of a script.
+     */
+    private boolean revalidateTarget() {
+        long modifiedMs = readEndpointsModifiedMs();
+        if (modifiedMs != endpointsModifiedMs) {
+            Target latest = Target.resolve(shell.console().env(), requested);
+            if (!latest.credentials().equals(target.credentials())
+                    || Collections.disjoint(latest.addresses(), target.addresses())) {
+                return false;
+            }
+            endpointsModifiedMs = modifiedMs;
+        }
+        return true;
+    }
+
+    private long readEndpointsModifiedMs() {
+        return target.dir() == null ? 0 : target.dir().endpointsModifiedMs();
     }
 
     private long lastCheckpointRestoreMs() {

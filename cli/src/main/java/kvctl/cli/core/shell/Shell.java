@@ -39,11 +39,10 @@ public final class Shell implements AutoCloseable {
     private final Console console;
     private final @Nullable Cluster injectedCluster;
     private final ErrorReporter errors = new ErrorReporter(this);
+    private final ClusterSelection selection = new ClusterSelection(this);
     private GlobalSettings baseSettings;
     private GlobalSettings settings;
     private @Nullable ScriptPosition position;
-    private @Nullable ClusterConnection connection;
-    private @Nullable ClusterConnection colocatedConnection;
     private boolean isStdinReserved;
     private boolean isRepl;
     private boolean isConfinedToCluster;
@@ -52,7 +51,6 @@ public final class Shell implements AutoCloseable {
     private boolean isApplyingTopology;
     private @Nullable ResultWithLatency lastResult;
     private @Nullable ReplListener replListener;
-    private int colocatedNodeId;
 
     private volatile @Nullable CompletableFuture<?> currentWait;
     private volatile boolean cancelled;
@@ -293,8 +291,7 @@ public final class Shell implements AutoCloseable {
      */
     public boolean targetsExternalProgram() {
         try {
-            return ProgramHostDir.existsIn(
-                    Target.resolve(console().env(), settings()).dir());
+            return ProgramHostDir.existsIn(selection.target().dir());
         } catch (UserException e) {
             return false; // The cluster does not exist. A command that needs it reports that error itself.
         }
@@ -312,14 +309,16 @@ public final class Shell implements AutoCloseable {
         }
     }
 
+    public ClusterSelection selection() {
+        return selection;
+    }
+
     /**
-     * Returns the connection to the cluster that the settings name. It is opened on first use and reused while the
-     * cluster name is unchanged. It serves cluster-wide operations and reaches every node, even if the data client is
-     * co-located with a partitioned node.
+     * Returns the connection to the selected cluster, which is opened on first use. It serves cluster-wide operations
+     * and reaches every node, even if the data client is co-located with a partitioned node.
      */
     public ClusterConnection connection() {
-        connection = reuseOrReconnect(connection, 0);
-        return connection;
+        return selection.connection();
     }
 
     /**
@@ -327,34 +326,7 @@ public final class Shell implements AutoCloseable {
      * {@link #subjectClientToNodeFaults} selected a node.
      */
     public ClusterConnection keyValueConnection() {
-        if (colocatedNodeId == 0) {
-            return connection();
-        }
-        colocatedConnection = reuseOrReconnect(colocatedConnection, colocatedNodeId);
-        return colocatedConnection;
-    }
-
-    private ClusterConnection reuseOrReconnect(@Nullable ClusterConnection existing, int nodeId) {
-        if (existing != null && existing.isReusableFor(settings.cluster())) {
-            return existing;
-        }
-        ClusterConnection next = ClusterConnection.open(this, nodeId);
-        if (existing != null) {
-            existing.close();
-        }
-        return next;
-    }
-
-    /**
-     * Closes the connections and stops applying a node's network faults to this client. The next command looks up its
-     * cluster again.
-     */
-    public void disconnect() {
-        subjectClientToNodeFaults(0);
-        if (connection != null) {
-            connection.close();
-            connection = null;
-        }
+        return selection.keyValueConnection();
     }
 
     /** Returns the source of diagnoses for a cluster. */
@@ -381,11 +353,7 @@ public final class Shell implements AutoCloseable {
      * A node id of 0 ends the co-location.
      */
     public void subjectClientToNodeFaults(int nodeId) {
-        colocatedNodeId = nodeId;
-        if (colocatedConnection != null) {
-            colocatedConnection.close();
-            colocatedConnection = null;
-        }
+        selection.colocateWith(nodeId);
     }
 
     /** Waits until the future completes or {@link #cancel} is called. */
@@ -612,7 +580,7 @@ public final class Shell implements AutoCloseable {
 
     @Override
     public void close() {
-        disconnect();
+        selection.disconnect();
         console.flush();
     }
 }

@@ -58,10 +58,9 @@ public record Target(
                             findCredentials(env, addresses[0], !settings.auth().isDataOnly())));
         }
         try {
-            ClusterDir dir = requested == null
-                    ? defaultLocalCluster(KvctlHome.locate(env))
-                    : ClusterDir.of(KvctlHome.locate(env), requested);
-            if (!dir.exists()) {
+            String name = requested == null ? findDefaultClusterName(KvctlHome.locate(env)) : requested;
+            ClusterDir dir = name == null ? null : ClusterDir.of(KvctlHome.locate(env), name);
+            if (dir == null || !dir.exists()) {
                 throw ClusterDir.noneRuns(KvctlHome.locate(env), requested, null);
             }
             Endpoints endpoints = dir.endpoints();
@@ -122,10 +121,10 @@ public record Target(
     }
 
     /**
-     * Returns the default local cluster. If only one exists, it is chosen without inspecting its processes; if several
-     * exist, the running one is chosen.
+     * Returns the name of the current local cluster, or null if there is none. If only one exists, it is chosen without
+     * inspecting its processes.
      */
-    private static ClusterDir defaultLocalCluster(Path home) {
+    static @Nullable String findDefaultClusterName(Path home) {
         File[] dirs = home.resolve("clusters").toFile().listFiles();
         ClusterDir only = null;
         int count = 0;
@@ -137,12 +136,9 @@ public record Target(
             }
         }
         if (count > 1) {
-            return ClusterDir.current(home).orElse(only);
+            only = ClusterDir.current(home).orElse(only);
         }
-        if (only == null) {
-            throw ClusterDir.noneRuns(home, null, null);
-        }
-        return only;
+        return only == null ? null : only.name();
     }
 
     /** Returns whether this is a local cluster with no running process. */

@@ -20,7 +20,6 @@ import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.SignalDispatcher;
-import kvctl.cli.core.shell.Target;
 import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.cluster.view.ClusterView;
@@ -56,9 +55,8 @@ public final class ShellLessonCluster implements LessonCluster {
         this.commands = commands;
         GlobalSettings settings = shell.settings();
         if (settings.cluster() == null) {
-            // Name the default cluster, because 'cluster use' in another terminal could change it during the lesson.
-            settings = settings.withCluster(
-                    Target.resolve(shell.console().env(), settings).name());
+            // Name the cluster, because the lesson's other client has a shell of its own.
+            settings = settings.withCluster(shell.selection().target().name());
         }
         shell.applySettings(settings.withTimeout(Math.max(TIMEOUT_MS, settings.requestTimeoutMs())));
     }

@@ -14,7 +14,6 @@ import kvctl.cli.core.monitor.MessageLogReader;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Target;
 import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
@@ -48,7 +47,7 @@ final class MessageTimelinePrinter {
      * @param sinceMs how far back from now to start, or null to start at the beginning of the log
      */
     MessageTimelinePrinter(Shell shell, MessageTimelineOptions options, @Nullable Long sinceMs, boolean follow) {
-        ClusterDir dir = Target.resolve(shell.console().env(), shell.settings()).dir();
+        ClusterDir dir = shell.selection().target().dir();
         if (!ProgramHostDir.existsIn(dir)) {
             throw UserException.usage(
                     dir == null

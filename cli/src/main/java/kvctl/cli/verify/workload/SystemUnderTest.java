@@ -105,7 +105,7 @@ public final class SystemUnderTest implements AutoCloseable {
         this.shell = shell;
         this.processes = processes;
         this.faultLog = faultLog;
-        this.settings = shell.settings();
+        this.settings = shell.selection().pinnedSettings();
         this.map = shell.connection().fetchShardMap();
         this.latestMap = map;
         this.pollClient = openClient(0, ClusterView.NODE_TIMEOUT_MS);

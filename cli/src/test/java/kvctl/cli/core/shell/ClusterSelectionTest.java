@@ -3,7 +3,9 @@ package kvctl.cli.core.shell;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.List;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
@@ -61,6 +63,26 @@ class ClusterSelectionTest {
                 .isZero();
         assertThat(kv.err()).contains("In this script they still go to 'first'");
         assertThat(readTestKeyFromCluster("first")).isEqualTo("1");
+    }
+
+    @Test
+    void sessionReconnectsWhenItsClusterIsCreatedAgain() throws IOException {
+        ClusterDir dir = ClusterDir.of(Path.of(kv.env.get("KVCTL_HOME")), "first");
+        dir.choose();
+        Files.setLastModifiedTime(dir.root().resolve("cluster.properties"), FileTime.fromMillis(1_000));
+        try (Shell shell = new Shell(kv.console(), GlobalSettings.fromEnvironment(kv.env))) {
+            ClusterConnection old = shell.connection();
+            registerCluster(dir, first);
+            Files.setLastModifiedTime(dir.root().resolve("cluster.properties"), FileTime.fromMillis(2_000));
+            assertThat(shell.connection()).as("a restart keeps the session").isSameAs(old);
+
+            dir.delete();
+            registerCluster(dir, first);
+            dir.makeToken();
+            assertThat(shell.connection().targetCluster().credentials().token())
+                    .isNotEmpty()
+                    .isEqualTo(ClusterDir.token(dir.tokensDir(), true));
+        }
     }
 
     private String readTestKeyFromCluster(String cluster) {
