@@ -112,7 +112,7 @@ public record NodeIdentity(
             return createHelloRejection(
                     HelloReply.Code.WRONG_CLUSTER,
                     "the topologies have different initial layouts: " + difference + ". Use the cluster's original"
-                            + " topology. Keep the data of its members; only a node that has never joined may start empty");
+                            + " topology. Keep the data of its members; only a node that never joined may start empty");
         }
         if (!isKnownPeer(hello.nodeId(), hello.name())) {
             // This node may just not know the peer yet, so avoid WRONG_IDENTITY, which would tell the peer that it has

@@ -34,11 +34,11 @@ final class LineEntryReader implements EntryReader {
             Pattern.compile("(?i)(\\S+(ctl|-cli)|\\S+ kv) (\\S+ ){0,8}(put|set) ");
 
     /** Matches the name of a command or program, followed by at least two arguments. */
-    private static final Pattern COMMAND_SHAPE = Pattern.compile("\\h*+([A-Za-z./][A-Za-z./_-]*+)\\h++\\H++\\h++\\H");
+    private static final Pattern COMMAND_SHAPE = Pattern.compile("\\s*+([A-Za-z./][A-Za-z./_-]*+)\\s++\\S++\\s++\\S");
 
     /** Matches an upper-case name, a key that is quoted or has a prefix such as {@code user:}, and another argument. */
     private static final Pattern REDIS_COMMAND_SHAPE =
-            Pattern.compile("\\h*+[A-Z.]{3,}+ (\"[^\"]*+\"|[a-z]++:\\w\\S*+) \\S");
+            Pattern.compile("\\s*+[A-Z.]{3,}+ (\"[^\"]*+\"|[a-z]++:\\w\\S*+) \\S");
 
     private static final Pattern JSON_START = Pattern.compile("\\[? ?\\{ ?\"");
 

@@ -13,8 +13,8 @@ final class BracketedPaste {
     private BracketedPaste() {}
 
     /**
-     * Inserts pasted text. A long line turns off suggestions until the next prompt, because JLine compiles the line as a
-     * regular expression to find them, which can take quadratic time.
+     * Inserts pasted text. A long line turns off suggestions until the next prompt, because JLine compiles the line as
+     * a regular expression to find them, which can take quadratic time.
      */
     static void insert(LineReader reader, String text) {
         reader.getBuffer().write(text);

@@ -32,7 +32,7 @@ public final class TerminalLineLimit {
                 "read long input from a file, as in: kvctl put KEY --from-file FILE");
     }
 
-    /** Returns a stream that fails on a truncated line. The caller must read it with a buffer that holds a whole line. */
+    /** Returns a stream that fails on a truncated line. The caller's buffer must hold a whole line. */
     static InputStream rejectTruncatedLines(InputStream terminal) {
         return new FilterInputStream(terminal) {
             @Override
