@@ -307,9 +307,8 @@ final class ReplIT {
         terminal.runTmux("load-buffer", file.toString());
         terminal.runTmux("paste-buffer", "-t", "r");
         terminal.awaitText("ok  version");
-        terminal.typeLine("get long -o raw | wc -c");
+        terminal.typeLine("\\! " + BuildArtifacts.COMMAND + " get long | wc -c");
         terminal.awaitText("100000\n");
-        terminal.typeLine("delete long");
         terminal.awaitTextAtEnd(PROMPT);
     }
 
