@@ -13,6 +13,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests the grader's search of random schedules, which runs up to 40 clusters and needs the whole machine. */
 @Tag("alone")
 final class GraderSearchIT extends GraderTestBase {
+    @Tag("soak")
     @Test
     void searchPassesACorrectProgram() throws Exception {
         KvctlRunner.CommandResult result = grade(programWith("envelope+forwards+snapshots"), "Search --seed 1")
