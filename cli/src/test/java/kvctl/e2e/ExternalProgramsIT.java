@@ -11,8 +11,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.FutureTask;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import kvctl.cli.core.monitor.MessageLogReader;
 import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cli.program.host.MessageLogEntry;
@@ -23,7 +21,6 @@ import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.process.NodeProcessManager;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class ExternalProgramsIT {
     private static final Path PROGRAMS = Path.of("src/test/resources/kvctl/e2e").toAbsolutePath();
     private static final String FAULTY_PROGRAM = "python3 '" + PROGRAMS.resolve("clumsy.py") + "'";
-    private static final String RING_PROGRAM = "python3 '" + PROGRAMS.resolve("ring.py") + "'";
+    static final String RING_PROGRAM = "python3 '" + PROGRAMS.resolve("ring.py") + "'";
 
     /** A shell script with a child process that ignores the end of its standard input. */
     private static final String PROGRAM_WITH_CHILD = "sleep 600 & " + FAULTY_PROGRAM + "; wait";
@@ -296,31 +293,6 @@ final class ExternalProgramsIT {
 
     private static void awaitProcessState(List<ProcessRef> processes, ProcessRef.Life state) {
         await().atMost(TIMEOUT).until(() -> processes.stream().allMatch(process -> process.life() == state));
-    }
-
-    @Test
-    @Tag("soak")
-    @Tag("alone")
-    void routesTenThousandMessagesPerSecondAtSubMillisecondLatency() throws Exception {
-        String port = Integer.toString(kvctl.basePort());
-        kvctl.run("cluster", "up", "-d", "--program", RING_PROGRAM, "--nodes", "5", "--base-port", port)
-                .assertSuccess();
-        long[] results = {};
-        for (int seconds : new int[] {2, 5}) { // The first measurement is a warm-up, and its results are discarded.
-            kvctl.run("send", "n1", "{\"type\": \"begin\", \"messages\": 8, \"seconds\": " + seconds + "}")
-                    .assertSuccess();
-            kvctl.run("sleep", seconds + "s").assertSuccess(); // Throughput and latency are measured during this sleep.
-            String output = kvctl.run("send", "n1", "{\"type\": \"tell\"}")
-                    .assertSuccess()
-                    .out();
-            Matcher found =
-                    Pattern.compile("\"count\": (\\d+), \"p50_us\": (\\d+)").matcher(output);
-            assertThat(found.find()).as(output).isTrue();
-            results = new long[] {5 * Long.parseLong(found.group(1)) / seconds, Long.parseLong(found.group(2))};
-        }
-        System.out.printf("program host: %d messages per second, median latency %d us%n", results[0], results[1]);
-        assertThat(results[0]).isGreaterThan(10_000);
-        assertThat(results[1]).isLessThan(1_000);
     }
 
     private ProgramHostDir programHostDir() {

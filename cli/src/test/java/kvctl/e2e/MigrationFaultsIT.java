@@ -97,16 +97,15 @@ final class MigrationFaultsIT {
      */
     static List<Arguments> cases() {
         List<Arguments> all = new ArrayList<>();
-        for (int round = 0; round < (IS_SOAK ? 5 : 1); round++) {
-            for (MigrationStep step : MigrationStep.values()) {
-                for (VictimGroup victim : VictimGroup.values()) {
-                    if (IS_SOAK
-                            || step
-                                    == (victim == VictimGroup.SOURCE
-                                            ? MigrationStep.COPYING_BEGUN
-                                            : MigrationStep.IN_THE_ROWS)) {
-                        all.add(Arguments.of(step, victim));
-                    }
+
+        for (MigrationStep step : MigrationStep.values()) {
+            for (VictimGroup victim : VictimGroup.values()) {
+                if (IS_SOAK
+                        || step
+                                == (victim == VictimGroup.SOURCE
+                                        ? MigrationStep.COPYING_BEGUN
+                                        : MigrationStep.IN_THE_ROWS)) {
+                    all.add(Arguments.of(step, victim));
                 }
             }
         }

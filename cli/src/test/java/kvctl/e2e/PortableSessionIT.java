@@ -66,7 +66,11 @@ final class PortableSessionIT {
         leave g2
         wait migrated --timeout 120s
         expect get city "Delhi, India"
-        check run --for 12s --every 4s --min-ops 100 --nemesis kill,pause --seed 1
+        check start --min-ops 100 --seed 1
+            nemesis run --faults kill --every 4s --for 4s --seed 1
+            mend --wait 120s
+            nemesis run --faults pause --every 4s --for 4s --seed 1
+            check stop
         mend --wait 120s
         """;
 
@@ -114,7 +118,11 @@ final class PortableSessionIT {
                     "--base-port",
                     "" + KvctlRunner.findFreePortRange(3),
                     "--jvm-arg=-XX:TieredStopAtLevel=1");
-            run("-f", Files.writeString(temp.resolve("session.kv"), SESSION).toString());
+            assertThat(run(
+                            "-f",
+                            Files.writeString(temp.resolve("session.kv"), SESSION)
+                                    .toString()))
+                    .containsPattern("(?s)1 faults injected.*1 faults injected");
             assertThat(findNodes()).hasSize(3);
             checkArgumentsArePreserved();
             checkCommandOfLockDiesWithKvctl();
