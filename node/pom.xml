@@ -127,6 +127,7 @@
             <configuration>
               <includes>
                 <include>kvctl/node/mutants/**</include>
+                <include>kvctl/node/TestCluster*</include>
                 <include>kvctl/Chromium*</include>
                 <include>kvctl/CpuTimeReport*</include>
                 <include>kvctl/DefaultAwaitTimeout*</include>
