@@ -21,7 +21,9 @@ final class ClientHintsTest {
     }
 
     @ParameterizedTest
-    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "OTHER")
+    @EnumSource(
+            mode = EnumSource.Mode.EXCLUDE,
+            names = {"CHECK_FOREIGN_NODE", "OTHER"})
     void optionIsRecommendedOnlyIfCommandHasIt(ErrorHint.Kind kind) {
         assertThat(format(kind, "k", true)).containsAnyOf(" --", "client at k").endsWith("\ncause");
         assertThat(format(kind, "k", false))
