@@ -128,8 +128,10 @@ final class PortableSessionIT {
             checkCommandOfLockDiesWithKvctl();
             checkNodesResumeWhenSuspenderLosesItsOwner();
             assertThat(run("cluster", "down", "-o", "json")).containsPattern("\"stopped\": ?3");
-            assertThat(Files.readString(dir.logDir("n1").resolve("node.log")).strip())
-                    .endsWith("stopped");
+            // A network thread may still log a closed connection after the node has stopped.
+            String log = Files.readString(dir.logDir("n1").resolve("node.log"));
+            assertThat(log.substring(log.lastIndexOf("ready: ")).lines())
+                    .anyMatch(line -> line.endsWith("INFO  stopped"));
             run("cluster", "down", "--purge", "--yes");
             assertThat(dir.root()).doesNotExist();
             assertThat(scans).isNotDone();
