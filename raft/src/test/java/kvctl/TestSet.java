@@ -18,5 +18,5 @@ public enum TestSet {
     public static final boolean IS_SOAK = SELECTED == SOAK;
 
     /** The default number of seeds for each scripted scenario on a simulated cluster. */
-    public static final int SCENARIO_SEEDS = IS_SHORT ? 1 : 3;
+    public static final int SCENARIO_SEEDS = IS_SOAK ? 3 : 1;
 }

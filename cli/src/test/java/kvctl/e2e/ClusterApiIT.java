@@ -24,6 +24,7 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.LocalNodes;
 import org.apiguardian.api.API;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.engine.JupiterTestEngine;
@@ -83,6 +84,7 @@ final class ClusterApiIT {
     }
 
     @Test
+    @Tag("soak")
     void inMemoryClusterSurvivesRestartAndIsResetAfterDataLoss() throws Exception {
         assertThat(runScenario(ClusterScenarios.InMemory.class)).endsWith("3 passed, 0 failed\n");
     }

@@ -27,6 +27,7 @@ import kvctl.node.NodeMain;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -82,6 +83,7 @@ final class DeploymentIT {
     }
 
     @Test
+    @Tag("soak")
     void proceduresOfTheManualLoseNoWriteAndFailNoRequest() throws Exception {
         deploy();
         operator.startLoad("db1:7101,db2:7101,db3:7101", "certs", "load");

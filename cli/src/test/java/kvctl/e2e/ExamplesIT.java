@@ -9,7 +9,6 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import kvctl.TestSet;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -42,7 +41,7 @@ final class ExamplesIT {
     @Test
     void wordCountAndTourScriptsSucceed() throws Exception {
         kvctl.startCluster("-f", copyTopologyWithFreePorts("three-nodes.yaml"));
-        if (!TestSet.IS_SHORT) { // The word count script has 3,800 lines.
+        if (IS_SOAK) { // The word count script has 3,800 lines.
             kvctl.run("-f", EXAMPLES.resolve("wordcount.kv").toString()).assertSuccess();
             assertThat(kvctl.run("get", "word:cruel").assertSuccess().out()).isEqualTo("I");
         }

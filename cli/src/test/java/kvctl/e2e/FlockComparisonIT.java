@@ -8,6 +8,7 @@ import java.util.List;
 import kvctl.cli.BuildArtifacts;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
@@ -19,6 +20,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * {@code -Dkvctl.compared=PATH} compares another kvctl executable.
  */
 @EnabledOnOs(OS.LINUX)
+@Tag("soak")
 final class FlockComparisonIT {
     /**
      * The functions of the callers and the jobs. {@code $LOCK} is the wrapper, which gets its own process group in the

@@ -12,6 +12,7 @@ import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * compares the acknowledged increments with the stored values.
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
+@Tag("soak")
 final class GatewayFailoverIT {
     private static final int NODE_COUNT = 3;
 

@@ -17,24 +17,22 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
-import kvctl.TestSet;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.platform.Platform;
 import kvctl.protocol.Shards;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Lets {@code kvctl lock} processes contend for one lock over TLS, while leaders and holders are killed and paused,
  * process groups are signalled and the lock's shard migrates. Every holder keeps appending its token to one file, so the order of the lines shows an overlap without the help of a clock.
- *
- * <p>With {@code -Dkvctl.tests=soak}, 50 processes contend for two minutes. Otherwise, 6 processes meet each fault
- * once.
  */
+@Tag("soak")
 final class LockContentionIT {
-    private static final int CONTENDERS = TestSet.IS_SOAK ? 50 : 6;
-    private static final Duration MIN_DURATION = Duration.ofMinutes(TestSet.IS_SOAK ? 2 : 0);
+    private static final int CONTENDERS = 50;
+    private static final Duration MIN_DURATION = Duration.ofMinutes(2);
 
     private static final int SHARD_COUNT = 4;
 

@@ -6,12 +6,14 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that a node can have more table files than its process may open. */
 @Timeout(value = 3, unit = TimeUnit.MINUTES)
+@Tag("soak")
 final class OpenFileLimitIT {
     private static final int FILE_LIMIT = 100;
 

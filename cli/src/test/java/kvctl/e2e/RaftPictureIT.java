@@ -122,6 +122,7 @@ final class RaftPictureIT {
     }
 
     @Test
+    @Tag("soak")
     void candidatesHaveTheirOwnShape() throws IOException {
         begin("", "split-vote");
         completeStepsUpTo(2);
@@ -130,6 +131,7 @@ final class RaftPictureIT {
     }
 
     @Test
+    @Tag("soak")
     void locateDrawsAllOfItsKeys() throws IOException {
         begin("sharding&", "locate");
         completeStepsUpTo(3);

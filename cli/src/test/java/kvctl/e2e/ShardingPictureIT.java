@@ -8,6 +8,7 @@ import kvctl.Chromium;
 import kvctl.cli.BuildArtifacts;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -57,6 +58,7 @@ final class ShardingPictureIT {
     }
 
     @Test
+    @Tag("soak")
     void questionAboutValueShowsValueInItsShard() {
         begin("redirect");
         advanceTo("What will she get");
@@ -64,6 +66,7 @@ final class ShardingPictureIT {
     }
 
     @Test
+    @Tag("soak")
     void labelsOfComingKillsDoNotOverlapAndEarlierRequestsStay() {
         begin("controller-down");
         advanceTo("Next we kill");
@@ -73,6 +76,7 @@ final class ShardingPictureIT {
     }
 
     @Test
+    @Tag("soak")
     void phasesAreShownBeforeMigrationStarts() {
         begin("move");
         advanceTo("Next we move");
@@ -80,6 +84,7 @@ final class ShardingPictureIT {
     }
 
     @Test
+    @Tag("soak")
     void questionAboutHashTagShowsShardOfTag() {
         begin("locate");
         advanceTo(":lock");
@@ -87,6 +92,7 @@ final class ShardingPictureIT {
     }
 
     @Test
+    @Tag("soak")
     void ringHasLegendForMovedKeys() {
         begin("join");
         advanceTo("virtual nodes");

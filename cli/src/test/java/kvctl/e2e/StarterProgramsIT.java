@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import javax.tools.ToolProvider;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -24,6 +25,7 @@ final class StarterProgramsIT {
     }
 
     @Test
+    @Tag("soak")
     void javaStarterPassesFirstScenariosAndFailsRestart() throws Exception {
         String source = EXAMPLES.resolve("Starter.java").toString();
         String classes = temp.resolve("classes").toString();

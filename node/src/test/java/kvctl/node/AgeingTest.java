@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Repeats every reversible operation of a node and of a long-lived client, and compares the retained heap and the
  * metrics after N and after 10 N cycles. A failure names the fields that have grown.
  */
-@Tag("ci")
+@Tag("soak")
 final class AgeingTest {
     private static final int N = 3;
     private static final int ROUNDS_PER_CYCLE = 5;

@@ -106,6 +106,7 @@ class ManyConnectionsTest {
 
     @ParameterizedTest
     @CsvSource({"false, false, HTTP", "false, true, RESP", "true, true, NATIVE"})
+    @Tag("soak")
     void A1_tlsConnectionsHoldNoMoreThanTheyAreChargedFor(boolean hasCertificate, boolean resumes, ClientKind kind)
             throws Exception {
         Path certs = directory.resolve("certs");

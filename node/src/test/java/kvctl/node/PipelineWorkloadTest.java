@@ -61,9 +61,9 @@ final class PipelineWorkloadTest {
         runWorkloadAndCheckHistory(Long.getLong("kvctl.seed", 1));
     }
 
-    @Tag("ci")
     @ParameterizedTest
     @ValueSource(longs = {2, 3, 4})
+    @Tag("soak")
     void generatedPipelinesKeepTheirOrderWithMoreSeeds(long seed) throws Exception {
         runWorkloadAndCheckHistory(seed);
     }

@@ -10,6 +10,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import kvctl.TestSet;
 import kvctl.client.KvClient;
 import kvctl.node.placement.PlacementManager;
 import kvctl.node.topology.NodeFiles;
@@ -23,7 +24,7 @@ import kvctl.sim.Simulation;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** Tests automatic placement with the timing of real nodes. */
 @Tag("ci")
@@ -449,10 +450,15 @@ class PlacementScenarioTest {
         assertThat(cluster.server(2).core().isLeadershipPinned(1)).isFalse();
     }
 
+    static IntStream largeClusterSizes() {
+        return TestSet.IS_SOAK ? IntStream.of(10, 100) : IntStream.of(10);
+    }
+
     /** Prints the results for the manual's table on large clusters. */
     @ParameterizedTest
-    @CsvSource({"10, 25", "100, 250"})
-    void largeClusterRecoversFromALostZoneAndBalancesWithinAMinute(int nodes, int groups) {
+    @MethodSource("largeClusterSizes")
+    void largeClusterRecoversFromALostZoneAndBalancesWithinAMinute(int nodes) {
+        int groups = nodes * 5 / 2;
         start(
                 "shards: 1000\nreplace_after: 10m\ngroups: " + groups,
                 nodes,

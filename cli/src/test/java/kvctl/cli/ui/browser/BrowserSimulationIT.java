@@ -21,6 +21,7 @@ import kvctl.text.ExitCode;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -264,6 +265,7 @@ final class BrowserSimulationIT {
 
     @ParameterizedTest
     @MethodSource("lessonsOnSharding")
+    @Tag("soak")
     void linkOpensLessonOnShardingThatRunsToItsEnd(String name) {
         page.navigateViaBlankPage(HTML_FILE_URL + "#sharding&seed=7&lesson=" + name);
         finishLesson();

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import kvctl.TestSet;
 import kvctl.cli.core.monitor.SnapshotJsonEncoder;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.LessonCluster;
@@ -23,7 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests the cluster of the in-browser simulation on the JVM. */
 @Tag("ci")
 final class ReplayableSimulationTest {
-    private static final int SEEDS = Integer.getInteger("kvctl.seeds", 10);
+    private static final int SEEDS = Integer.getInteger("kvctl.seeds", TestSet.IS_SOAK ? 10 : 3);
 
     private static void advanceTicks(ReplayableSimulation simulation, int ticks) {
         for (int i = 0; i < ticks; i++) {

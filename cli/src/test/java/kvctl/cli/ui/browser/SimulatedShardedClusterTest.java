@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests the sharded cluster of the in-browser simulation on the JVM. */
 @Tag("ci")
 final class SimulatedShardedClusterTest {
-    private static final int SEEDS = Integer.getInteger("kvctl.seeds", TestSet.IS_SHORT ? 2 : 10);
+    private static final int SEEDS = Integer.getInteger("kvctl.seeds", TestSet.IS_SOAK ? 10 : 2);
     private static final int MAX_THINKING_TICKS = 30;
 
     private ReplayableSimulation simulation;
