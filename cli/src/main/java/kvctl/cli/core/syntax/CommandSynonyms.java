@@ -336,12 +336,15 @@ public final class CommandSynonyms {
             return null;
         }
 
+        /** Compares without copying the argument, which may have megabytes and is compared with every rule. */
         private static boolean matches(String word, String arg) {
-            String lower = arg.toLowerCase(Locale.ROOT);
             for (String each : word.split("\\|")) {
+                int suffixLength = each.length() - 1;
                 if (each.startsWith("#")
-                        ? lower.matches("[0-9]+" + each.substring(1))
-                        : each.startsWith("*") ? lower.endsWith(each.substring(1)) : each.equals(lower)) {
+                        ? arg.matches("(?i)[0-9]+" + each.substring(1))
+                        : each.startsWith("*")
+                                ? arg.regionMatches(true, arg.length() - suffixLength, each, 1, suffixLength)
+                                : each.equalsIgnoreCase(arg)) {
                     return true;
                 }
             }
