@@ -20,6 +20,7 @@ import java.util.stream.Stream;
 import kvctl.client.Credentials;
 import kvctl.node.topology.NodeFiles;
 import kvctl.platform.PlatformFiles;
+import kvctl.protocol.Internal;
 import kvctl.text.AccessTokenParser;
 import kvctl.text.AtomicFile;
 import kvctl.text.ExitCode;
@@ -399,6 +400,7 @@ public record ClusterDir(Path root) {
     }
 
     /** Returns when the endpoints were last written, in milliseconds since the epoch, or 0 if the file is missing. */
+    @Internal
     public long endpointsModifiedMs() {
         return endpointsFile().toFile().lastModified();
     }
