@@ -69,6 +69,7 @@ class HeapReserveTest {
     @TempDir
     Path directory;
 
+    private final IdleHttpConnections idleHttp = new IdleHttpConnections();
     private final List<RawClient> connections = new ArrayList<>();
     private final List<RawClient> stalledWriters = new CopyOnWriteArrayList<>();
     private final ScheduledExecutorService keepAlive = Executors.newSingleThreadScheduledExecutor();
@@ -84,12 +85,13 @@ class HeapReserveTest {
     @AfterEach
     void stopNode() throws Exception {
         keepAlive.shutdownNow();
+        // The connections are closed first, because a JVM without a free file descriptor cannot kill a process.
+        for (RawClient each : connections) {
+            each.close();
+        }
         if (node != null) {
             client.close();
             node.kill();
-        }
-        for (RawClient each : connections) {
-            each.close();
         }
     }
 
@@ -106,10 +108,11 @@ class HeapReserveTest {
         fillWatches();
         List<RawClient> readers = openNative(SLOW_READERS);
         List<RawClient> writers = openNative((int) (budget.limitBytes(Share.REQUESTS) / LARGE_BYTES));
-        List<RawClient> http = fillConnections();
+        fillConnections();
         fillStorage(); // The storage has lent memory to the connections and watches by now.
         long idle = measureUnreportedBytes("idle");
 
+        List<RawClient> http = idleHttp.takeAll();
         int uploadCount = (int) (budget.limitBytes(Share.GATEWAY_REQUESTS) / LARGE_BYTES);
         sendPartialPuts(http.subList(0, uploadCount), LARGE_BYTES, LARGE_BYTES - 1);
         List<RawClient> others = http.subList(uploadCount, http.size());
@@ -212,10 +215,11 @@ class HeapReserveTest {
         return response.toString();
     }
 
-    /** Keeps the watch stream and the incomplete frames alive. If that fails, the measurement finds empty shares. */
+    /** Keeps the watch stream, the HTTP connections and the incomplete frames alive. If that fails, the measurement finds empty shares. */
     private void preventTimeouts() {
         try {
             pollWatches(List.of());
+            idleHttp.refreshIfDue();
             for (RawClient each : stalledWriters) {
                 each.sendBytes(new byte[1]);
             }
@@ -224,16 +228,15 @@ class HeapReserveTest {
         }
     }
 
-    /** Opens HTTP connections until the node refuses one, and returns the others. */
-    private List<RawClient> fillConnections() throws IOException {
-        List<RawClient> admitted = new ArrayList<>();
+    /** Opens HTTP connections until the node refuses one. */
+    private void fillConnections() throws IOException {
         while (true) {
             RawClient connection = open();
             connection.sendBytes(bytes("GET /v1/kv/k HTTP/1.1\r\nHost: localhost\r\n\r\n"));
             if (!connection.readLine().startsWith("HTTP/1.1 200")) {
-                return admitted;
+                return;
             }
-            admitted.add(connection);
+            idleHttp.add(connection);
         }
     }
 

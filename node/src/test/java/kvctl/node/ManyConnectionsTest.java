@@ -52,6 +52,7 @@ class ManyConnectionsTest {
     @TempDir
     Path directory;
 
+    private final IdleHttpConnections idleHttp = new IdleHttpConnections();
     private final List<RawClient> connections = new ArrayList<>();
     private Topology.Node address;
     private NodeProcess node;
@@ -146,7 +147,10 @@ class ManyConnectionsTest {
                     assertThat(connection.call(new Request.GetStatus())).isInstanceOf(Response.StatusReply.class);
                 }
                 case RESP -> sendAndReadUntil(connection, "get k\r\n", "v");
-                case HTTP -> sendAndReadUntil(connection, "GET /v1/kv/k" + HEADERS, "HTTP/1.1 200");
+                case HTTP -> {
+                    sendAndReadUntil(connection, "GET /v1/kv/k" + HEADERS, "HTTP/1.1 200");
+                    idleHttp.add(connection);
+                }
                 case HTTP_WATCH -> sendAndReadUntil(connection, "GET /v1/watch?key=" + key + HEADERS, "event: begun");
             }
         }
