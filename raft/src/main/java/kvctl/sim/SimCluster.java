@@ -117,7 +117,8 @@ public final class SimCluster {
 
     /**
      * Returns the largest log size that the invariant checker accepts. The bound is five times the compaction
-     * threshold, plus an allowance for uncommitted and in-flight entries. It also holds during a snapshot transfer,
+     * threshold, plus an allowance for uncommitted entries and two messages: one that a follower saved but did not
+     * apply before it crashed, and the one that tells it the commit index again. It also holds during a snapshot transfer,
      * because the entries that the follower still needs are retained outside the log (HAZARDS S6). There is no bound if
      * an event-loop iteration applies fewer bytes than the leader accepts, because applying can then fall behind
      * indefinitely.
@@ -125,7 +126,7 @@ public final class SimCluster {
     private static long maxAllowedLogBytes(RaftConfig.Limits limits) {
         return limits.maxApplyBytes() < limits.maxUncommittedBytes()
                 ? Long.MAX_VALUE
-                : 5 * limits.snapshotBytes() + 2 * limits.maxUncommittedBytes() + limits.maxMessageBytes();
+                : 5 * limits.snapshotBytes() + 2 * limits.maxUncommittedBytes() + 2L * limits.maxMessageBytes();
     }
 
     // --- creating and connecting replicas ---
