@@ -19,7 +19,8 @@
         <artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution>
-            <!-- The test jar contains the helpers for test sets, golden files and seeds, which other modules use. -->
+            <!-- The test jar contains the helpers for test sets, golden files and seeds, which other modules use,
+                 and the scenarios that their mutation tests run. -->
             <goals>
               <goal>test-jar</goal>
             </goals>
@@ -27,6 +28,7 @@
               <includes>
                 <include>kvctl/TestSet*</include>
                 <include>kvctl/GoldenFiles*</include>
+                <include>kvctl/sim/FaultyReplicaTest*</include>
                 <include>kvctl/sim/SeedRange*</include>
                 <include>kvctl/sim/SeedResults*</include>
               </includes>

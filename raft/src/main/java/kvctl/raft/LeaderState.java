@@ -27,6 +27,12 @@ final class LeaderState {
     private static final int SNAPSHOT_MAX_IDLE_TIMEOUTS = 10;
 
     /**
+     * The number of election timeouts within which a quorum must acknowledge a heartbeat round. The limit is generous,
+     * because a leader cannot tell whether another one would be faster (HAZARDS R21).
+     */
+    private static final int MAX_ROUND_TIMEOUTS = 10;
+
+    /**
      * A linearizable read that may be served once a quorum has acknowledged heartbeat round {@code round} and
      * {@code readIndex} has been applied.
      */
@@ -61,6 +67,11 @@ final class LeaderState {
     private final List<ReadIndexRequest> queuedReadIndexRequests = new ArrayList<>();
     private final ArrayDeque<ReadIndexRequest> inflightReadIndexRequests = new ArrayDeque<>();
     private long round;
+
+    /** The heartbeat round for which CheckQuorum has been waiting since {@link #awaitedSinceMs}. */
+    private long awaitedRound;
+
+    private long awaitedSinceMs;
     /**
      * The heartbeat round whose start time will renew the lease once a quorum acknowledges it, or 0 if there is none.
      */
@@ -99,6 +110,7 @@ final class LeaderState {
         this.term = term;
         this.noopIndex = log.lastIndex() + 1;
         this.heartbeatDueMs = nowMs;
+        this.awaitedSinceMs = nowMs;
         for (long index = commitIndex + 1; index < noopIndex; index++) {
             // Entries from earlier terms also count toward the limit on uncommitted bytes (HAZARDS A1).
             uncommittedBytes += log.get(index).sizeBytes();
@@ -643,9 +655,18 @@ final class LeaderState {
 
     // --- CheckQuorum and leadership transfer ---
 
-    /** Returns false if no quorum has replied within an election timeout (CheckQuorum, thesis §6.2). */
+    /**
+     * Returns false if no quorum has replied within an election timeout (CheckQuorum, thesis §6.2), or if the replies
+     * belong to very old heartbeat rounds.
+     */
     boolean isQuorumActive(long nowMs) {
-        return quorum.isReached(nodeId -> isSelfOrResponsiveMember(nodeId, nowMs));
+        if (nowMs >= heartbeatDueMs && highestRoundAckedByQuorum() >= awaitedRound) {
+            awaitedRound = round + 1;
+            awaitedSinceMs = nowMs;
+        }
+        boolean isRoundOverdue = nowMs >= heartbeatDueMs
+                && nowMs - awaitedSinceMs >= MAX_ROUND_TIMEOUTS * (long) config.electionTimeoutMaxMs();
+        return !isRoundOverdue && quorum.isReached(nodeId -> isSelfOrResponsiveMember(nodeId, nowMs));
     }
 
     /**

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -172,6 +173,11 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
 
     public List<Integer> voterNodeIds() {
         return nodeIds(voters);
+    }
+
+    /** Returns whether the voters on the nodes that pass the test can elect a leader. */
+    public boolean isQuorum(IntPredicate isIncluded) {
+        return quorum().isReached(isIncluded);
     }
 
     /** Returns the member on the given node, or null if there is none. */

@@ -32,6 +32,7 @@ final class Raft {
     private final int groupId;
     private final RaftConfig config;
     private final ElectionTimer electionTimer;
+    private final RecoveryBackoff recoveryBackoff;
 
     // Persistent Raft state (Raft paper, Figure 2). It is saved before any message that depends on it is sent.
     private long currentTerm;
@@ -47,6 +48,14 @@ final class Raft {
      * (HAZARDS R10, C6).
      */
     private long refuseVotesUntilMs;
+
+    /** The last leader or candidate for which this replica restarted its election timer. */
+    private int lastSupportedId = HardState.NO_NODE;
+    /**
+     * The time until which that node gets no pre-vote, so that the other replicas have their turn first. Otherwise a
+     * node with a fast clock would always ask first, and would keep restarting their timers (HAZARDS R20).
+     */
+    private long refuseRepeatedPreVoteUntilMs;
 
     private long lastLeaderContactMs = ReadFreshness.NEVER;
     private long skippedMs;
@@ -86,6 +95,7 @@ final class Raft {
         this.groupId = groupId;
         this.config = config;
         this.electionTimer = new ElectionTimer(config, jitter);
+        this.recoveryBackoff = new RecoveryBackoff(config.electionTimeoutMaxMs());
         // A recovering replica increments its term so that it accepts only leaders of later terms, whose logs contain
         // everything that it may have acknowledged. A delayed message from the old term's leader could report a shorter
         // log.
@@ -120,6 +130,11 @@ final class Raft {
         }
         if (message instanceof RequestVote request && !request.transfer() && hasLiveLeader(nowMs)) {
             // Do not depose a live leader, and do not adopt the candidate's term either (thesis §4.2.3, HAZARDS R10).
+            return;
+        }
+        if (role == Role.LEADER
+                && message instanceof AppendEntriesReply reply
+                && recoveryBackoff.shouldDrop(from, reply, currentTerm, nowMs)) {
             return;
         }
         boolean isSendersTerm = !(message instanceof PreVoteReply reply && reply.voteGranted());
@@ -249,6 +264,7 @@ final class Raft {
         boolean grant = preVote.term() > currentTerm
                 && eligibility.canVoteFor(from, commitIndex)
                 && !hasLiveLeader(nowMs)
+                && (from != lastSupportedId || nowMs >= refuseRepeatedPreVoteUntilMs)
                 && log.isCandidateLogUpToDate(preVote.lastLogIndex(), preVote.lastLogTerm());
         afterSave.add(new OutgoingMessage(from, new PreVoteReply(grant ? preVote.term() : currentTerm, grant)));
     }
@@ -275,7 +291,7 @@ final class Raft {
                 && log.isCandidateLogUpToDate(request.lastLogIndex(), request.lastLogTerm());
         if (grant) {
             votedFor = request.candidateId();
-            resetElectionTimer(nowMs);
+            resetElectionTimerFor(from, nowMs);
         }
         afterSave.add(new OutgoingMessage(from, new RequestVoteReply(currentTerm, grant)));
     }
@@ -342,6 +358,12 @@ final class Raft {
         electionTimer.restart(currentTerm == 0 && log.lastIndex() == 0, nowMs);
     }
 
+    private void resetElectionTimerFor(int nodeId, long nowMs) {
+        resetElectionTimer(nowMs);
+        lastSupportedId = nodeId;
+        refuseRepeatedPreVoteUntilMs = nowMs + config.electionTimeoutMaxMs();
+    }
+
     // --- follower (Figure 2, AppendEntries receiver; §7) ---
 
     private void handleAppendEntries(int from, AppendEntries append, long nowMs) {
@@ -406,7 +428,7 @@ final class Raft {
         leaderId = leader;
         refuseVotesUntilMs = nowMs + config.electionTimeoutMinMs();
         lastLeaderContactMs = nowIncludingPausesMs(nowMs);
-        resetElectionTimer(nowMs);
+        resetElectionTimerFor(leader, nowMs);
     }
 
     /**
