@@ -472,7 +472,7 @@ final class LayeringTest {
             "ClientFuture FutureCopies HostNameCheck HostNameLink LocalProcess SocketLink SocketTransport"
                     + " SslContextEngineFactory TaskScheduler TlsChannel Transport",
             // Links
-            "ConnectionManager ConnectionProbe NodeLink",
+            "ConnectionManager ConnectionProbe ForwardableLink NodeDialer NodeLink",
             // Call state
             "Call ClientErrors ClientEventListener DeduplicationSession LoggingEventListener NodeQueue OutcomeTracker",
             // Policies

@@ -61,6 +61,8 @@ public final class FakeNode implements AutoCloseable {
         LEADERLESS,
         /** Receives writes but never applies them or responds. */
         UNRESPONSIVE,
+        /** Waits for its disk, and so responds only to the handshake and to requests about faults. */
+        STALLED,
         /** Behaves like an old release that does not support the version request. */
         OLD_RELEASE,
         /** Fails the first request for diagnostics, as a node does that is not listening yet, and answers the others. */
@@ -228,6 +230,9 @@ public final class FakeNode implements AutoCloseable {
             return new HelloReply.Accepted(protocolVersion, "fake", 1, "solo", 1, shardMap());
         }
         Frame.Ask ask = (Frame.Ask) frame;
+        if (mode == ResponseMode.STALLED && !(ask.request() instanceof Request.OfFaults)) {
+            return null;
+        }
         Response response = handleRequest(ask.request());
         return response == null ? null : new Frame.Answer(ask.correlationId(), response);
     }

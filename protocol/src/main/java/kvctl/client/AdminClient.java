@@ -41,6 +41,19 @@ public final class AdminClient {
         return calls.dispatcher.lifetimeId();
     }
 
+    /**
+     * Fetches the shard map, but settles for the last one that the client has received if that takes longer than
+     * {@code patience}. A node sends its map in the handshake even while it waits for its disk.
+     */
+    @Internal
+    public CompletableFuture<ShardMap> shardMapOrLastKnownAsync(Duration patience) {
+        Call.Builder builder = new Call.Builder("map", tag -> new Request.GetMap());
+        builder.timeoutMs = Timeouts.toMillis(patience);
+        return calls.startCall(builder)
+                .handle((result, failure) -> calls.dispatcher.shardMap())
+                .thenCompose(map -> map == null ? shardMapAsync() : CompletableFuture.completedFuture(map));
+    }
+
     /** Fetches the latest shard map from any node. The map lists the nodes, the Raft groups and the shards' owners. */
     public CompletableFuture<ShardMap> shardMapAsync() {
         return calls.startCall(new Call.Builder("map", tag -> new Request.GetMap()))

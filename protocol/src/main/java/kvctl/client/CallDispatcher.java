@@ -472,7 +472,10 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
     }
 
     private void backOff(Call call, long nowMs) {
-        call.useMigrationTarget ^= call.wrongGroupCount > 0 && router.isShardMigrating(call);
+        // The other group of a migration may serve the shard, unless this one has only been too busy.
+        boolean isBusy =
+                call.lastRejectionCode == Response.Code.BUSY || call.lastRejectionCode == Response.Code.EXPIRED;
+        call.useMigrationTarget ^= (call.wrongGroupCount > 0 || !isBusy) && router.isShardMigrating(call);
         scheduleRetry(call, nowMs + RetryPolicy.backoffMs(call, transport.random()));
         call.backoffs++;
     }
@@ -632,7 +635,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         if (unresponsive) {
             metadata.refreshMapIfGroupMayHaveChanged(call, nowMs);
         }
-        if (call.wrongGroupCount > 0 && call.state != State.BACKOFF) {
+        if ((unresponsive || call.wrongGroupCount > 0) && call.state != State.BACKOFF) {
             // The call's group is unresponsive. If the shard is migrating, the other group may be serving it.
             call.useMigrationTarget ^= router.isShardMigrating(call);
         }

@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses the shard, the Raft group and the node for a call's attempt. During a migration, either the source or the
- * target group serves the shard, and the shard map does not say which. A call that one of them rejects therefore
- * alternates between the two (HAZARDS G13).
+ * target group serves the shard, and the shard map does not say which. A call that one of them rejects or does not
+ * answer therefore alternates between the two (HAZARDS G13).
  */
 final class CallRouter {
     private final ConnectionManager connections;

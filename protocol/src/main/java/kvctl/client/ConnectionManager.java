@@ -7,7 +7,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import kvctl.protocol.Frame;
-import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
@@ -371,16 +370,8 @@ final class ConnectionManager {
 
     private void openConnection(NodeLink node, String address) {
         node.dialedAddress = address;
-        node.resolvedIp = null;
         long generation = ++node.generation;
-        node.link = transport.connect(address, () -> createHello(address, node.resolvedIp), new Transport.Listener() {
-            @Override
-            public void resolved(String ipAddress) {
-                if (generation == node.generation) {
-                    node.resolvedIp = ipAddress;
-                }
-            }
-
+        node.link = dial(node, new Transport.Listener() {
             @Override
             public void opened(HelloReply.Accepted hello) {
                 if (generation == node.generation) {
@@ -404,12 +395,21 @@ final class ConnectionManager {
         });
     }
 
-    private Hello createHello(String address, @Nullable String resolvedIp) {
-        int colon = address.lastIndexOf(':');
-        String host = resolvedIp == null ? address.substring(0, colon) : resolvedIp;
-        return Hello.ofClient(clusterId, config.name())
-                .placedAt(config.colocatedNodeId())
-                .withToken(config.credentials().tokenFor(host, Integer.parseInt(address.substring(colon + 1))));
+    /** Opens a connection to the node's {@link NodeLink#dialedAddress}, through another node if that is necessary. */
+    private ForwardableLink dial(NodeLink node, Transport.Listener linkListener) {
+        long delayMs = Math.max(config.failoverTimeoutMs() / 2, config.endpointStaggerDelayMs());
+        return new ForwardableLink(scheduler, delayMs, new NodeDialer(transport, config, this, node), linkListener);
+    }
+
+    /** Returns whether a link leads to a member, and has no other address that should be tried after this one. */
+    boolean canBeForwardedTo(NodeLink node, String address) {
+        return linksById.containsKey(node.nodeId)
+                && !map.isOfPrograms()
+                && (hasMultipleForwards || !address.equals(node.forwardedAddress) || node.state == NodeLink.State.OPEN);
+    }
+
+    String clusterId() {
+        return clusterId;
     }
 
     /** Sends a request and returns its correlation id, or {@link #NOT_SENT} if it was not sent and never will be. */
@@ -424,9 +424,8 @@ final class ConnectionManager {
         if (node.state != NodeLink.State.OPEN || node.probe != null || nowMs < node.nextProbeMs) {
             return;
         }
-        String address = node.dialedAddress;
-        ConnectionProbe probe = new ConnectionProbe(
-                transport, config.failoverTimeoutMs(), scheduler, address, ip -> createHello(address, ip));
+        ConnectionProbe probe =
+                new ConnectionProbe(transport, config.failoverTimeoutMs(), scheduler, each -> dial(node, each));
         node.probe = probe.start(node.link) ? probe : null;
     }
 
@@ -502,6 +501,7 @@ final class ConnectionManager {
         node.lifetimeId = hello.lifetimeId();
         hasMultipleForwards |= node.dialedAddress.equals(node.forwardedAddress) && hello.nodeId() != forwardedNodeId;
         node.state = NodeLink.State.OPEN;
+        node.handshakeMs = transport.nowMs() - node.connectStartedMs;
         node.nodeId = hello.nodeId();
         node.name = hello.name();
         node.protocolVersion = hello.version();

@@ -2,7 +2,6 @@ package kvctl.client;
 
 import java.util.function.Function;
 import kvctl.protocol.Frame;
-import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -36,8 +35,7 @@ final class ConnectionProbe implements Transport.Listener {
 
     private final Transport transport;
     private final TaskScheduler scheduler;
-    private final String address;
-    private final Function<@Nullable String, Hello> helloForIp;
+    private final Function<Transport.Listener, Transport.Link> connect;
 
     /** The time that the first connection gets to respond, both before the second one opens and after it responds. */
     private final long graceMs;
@@ -45,25 +43,21 @@ final class ConnectionProbe implements Transport.Listener {
     private final long deadlineMs;
     private long nextCheckMs;
     private Transport.@Nullable Link secondLink;
-    private @Nullable String resolvedIp;
     private boolean hasNodeResponded;
 
     /**
      * Creates a probe that sends nothing until {@link #start} is called.
      *
-     * @param address the address of the silent connection
-     * @param helloForIp creates the hello for the resolved IP address, which is null if there was no lookup
+     * @param connect opens another connection to the silent node
      */
     ConnectionProbe(
             Transport transport,
             long failoverTimeoutMs,
             TaskScheduler scheduler,
-            String address,
-            Function<@Nullable String, Hello> helloForIp) {
+            Function<Transport.Listener, Transport.Link> connect) {
         this.transport = transport;
         this.scheduler = scheduler;
-        this.address = address;
-        this.helloForIp = helloForIp;
+        this.connect = connect;
         this.graceMs = Math.max(1, failoverTimeoutMs / 2);
         this.deadlineMs = transport.nowMs() + TIMEOUT_FACTOR * failoverTimeoutMs;
     }
@@ -79,7 +73,7 @@ final class ConnectionProbe implements Transport.Listener {
         if (nowMs < nextCheckMs) {
             checkAt(nextCheckMs);
         } else if (secondLink == null) {
-            secondLink = transport.connect(address, () -> helloForIp.apply(resolvedIp), this);
+            secondLink = connect.apply(this);
             checkAt(deadlineMs);
         } else {
             return hasNodeResponded ? Outcome.CONNECTION_FAILED : Outcome.NODE_SILENT;
@@ -95,11 +89,6 @@ final class ConnectionProbe implements Transport.Listener {
         if (secondLink != null) {
             secondLink.close();
         }
-    }
-
-    @Override
-    public void resolved(String ipAddress) {
-        resolvedIp = ipAddress;
     }
 
     @Override

@@ -41,11 +41,11 @@ final class MetadataRefresher {
     }
 
     /**
-     * Refreshes the shard map when the data group of a call cannot be reached. The group may have been removed, and its
-     * shards moved, since the cached map was received.
+     * Refreshes the shard map when the group of a call cannot be reached. Its replicas or its shards may have moved
+     * since the cached map was received. The request also connects to a node that can forward.
      */
     void refreshMapIfGroupMayHaveChanged(Call call, long nowMs) {
-        if (call.shardId >= 0 || call.pinnedGroupId > ShardMap.CONTROLLER) {
+        if (call.shardId >= 0 || call.pinnedGroupId != Call.NO_GROUP) {
             refreshShardMap(nowMs);
         }
     }

@@ -29,10 +29,6 @@ final class NodeLink {
     /** The address of the latest connection attempt: either {@link #forwardedAddress} or {@link #address}. */
     String dialedAddress;
 
-    /** The IP address to which the transport resolved {@link #dialedAddress}; null if it has made no lookup. */
-    @Nullable
-    String resolvedIp;
-
     int nodeId;
     String name;
 
@@ -43,7 +39,9 @@ final class NodeLink {
     long lifetimeId;
 
     State state = State.IDLE;
-    Transport.@Nullable Link link;
+
+    @Nullable
+    ForwardableLink link;
 
     /** A counter that distinguishes the events of the current connection from late events of earlier connections. */
     long generation;
@@ -54,11 +52,18 @@ final class NodeLink {
     final LatencyEstimate largeWriteLatency = new LatencyEstimate();
 
     long connectStartedMs;
+
+    /** The time that the current connection took to open. */
+    long handshakeMs;
+
     long lastResponseMs = Long.MIN_VALUE;
     long lastFailureMs = Long.MIN_VALUE;
 
     /** The time until which the client prefers other nodes, because this node was unresponsive. */
     long suspectUntilMs = Long.MIN_VALUE;
+
+    /** The time before which no other node is asked to forward a connection to this one. */
+    long nextForwardMs = Long.MIN_VALUE;
 
     /** The probe of the current connection, or null if none is running. */
     @Nullable

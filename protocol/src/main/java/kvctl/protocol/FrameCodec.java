@@ -214,7 +214,7 @@ public final class FrameCodec {
         out.varint(hello.maxVersion());
         // Omit the hello frame's optional trailing fields if they are unused, so that such a frame keeps its original
         // encoding.
-        boolean hasLayout = !hello.layout().isEmpty();
+        boolean hasLayout = !hello.layout().isEmpty() || hello.forwardTo() != 0;
         if (hello.at() != 0 || !hello.token().isEmpty() || hasLayout) {
             out.varint(hello.at());
         }
@@ -223,6 +223,9 @@ public final class FrameCodec {
         }
         if (hasLayout) {
             out.string(hello.layout());
+        }
+        if (hello.forwardTo() != 0) {
+            out.varint(hello.forwardTo());
         }
     }
 
@@ -241,7 +244,8 @@ public final class FrameCodec {
                 in.varintAsInt(),
                 in.remaining() > 0 ? in.varintAsInt() : 0,
                 in.remaining() > 0 ? in.string() : "",
-                in.remaining() > 0 ? in.string() : "");
+                in.remaining() > 0 ? in.string() : "",
+                in.remaining() > 0 ? in.varintAsInt() : 0);
     }
 
     private static void writeHelloReply(BytesWriter out, HelloReply reply) {

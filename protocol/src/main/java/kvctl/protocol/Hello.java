@@ -21,6 +21,7 @@ import java.util.Locale;
  *     be logged
  * @param layout internal: the initial layout of the cluster according to the connecting node; empty for a client, and
  *     for a node of an older release
+ * @param forwardTo internal: the id of the node to which the receiver should forward this client's connection, or 0
  */
 public record Hello(
         Role role,
@@ -32,10 +33,11 @@ public record Hello(
         int maxVersion,
         int at,
         String token,
-        String layout)
+        String layout,
+        int forwardTo)
         implements Frame {
     /** The newest protocol version that this build supports. */
-    public static final int VERSION = 12;
+    public static final int VERSION = 13;
 
     /** The first protocol version that supports group membership changes and the log entries that record them. */
     public static final int CHANGES_MEMBERS = 2;
@@ -96,6 +98,14 @@ public record Hello(
     /** The first version in which a merged scan can override the default read level. */
     static final int EXPLICIT_MERGED_SCAN_VERSION = 12;
 
+    /** The first protocol version in which a node forwards a client's connection to another node. */
+    @Internal
+    public static final int FORWARDING_VERSION = 13;
+
+    /** The first protocol version in which nodes compare their latencies, and take over from a slow leader. */
+    @Internal
+    public static final int LATENCY_VERSION = 13;
+
     /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;
 
@@ -118,7 +128,7 @@ public record Hello(
             int maxVersion,
             int at,
             String token) {
-        this(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, token, "");
+        this(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, token, "", 0);
     }
 
     /** Creates the handshake message that a client sends. {@code clusterId} may be empty. */
@@ -154,22 +164,41 @@ public record Hello(
      */
     public Hello placedAt(int colocatedNodeId) {
         return new Hello(
-                role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, colocatedNodeId, token, layout);
+                role,
+                clusterId,
+                nodeId,
+                name,
+                incarnation,
+                minVersion,
+                maxVersion,
+                colocatedNodeId,
+                token,
+                layout,
+                forwardTo);
     }
 
     /** Returns a copy of this handshake message that a node accepts only if it supports the given protocol version. */
     public Hello withMinVersion(int version) {
-        return new Hello(role, clusterId, nodeId, name, incarnation, version, maxVersion, at, token, layout);
+        return new Hello(role, clusterId, nodeId, name, incarnation, version, maxVersion, at, token, layout, forwardTo);
     }
 
     /** Returns a copy of this handshake message with the given access token. An empty string means no token. */
     public Hello withToken(String secret) {
-        return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, secret, layout);
+        return new Hello(
+                role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, secret, layout, forwardTo);
     }
 
     /** Returns a copy of this handshake message with the sending node's initial layout. This method is internal. */
     public Hello withLayout(String newLayout) {
-        return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, token, newLayout);
+        return new Hello(
+                role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, token, newLayout, forwardTo);
+    }
+
+    /** Returns a copy of this handshake message that asks to be forwarded to a node, or with 0 does not. */
+    @Internal
+    public Hello withForwardTo(int targetId) {
+        return new Hello(
+                role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, token, layout, targetId);
     }
 
     /** Returns a description of this handshake message that omits the access token, so that it is safe to log. */

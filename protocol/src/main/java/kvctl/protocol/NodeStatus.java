@@ -21,6 +21,7 @@ import java.util.List;
  * @param pinnedGroupIds the groups that the node leads because a user chose it
  * @param placementTasks internal: what automatic placement is doing or waiting for, if the node leads the controller
  * @param changingGroups internal: the voters of the groups whose membership is changing, as far as the node knows
+ * @param slowNodes internal: the nodes that this node has measured to be slow, which may include itself
  */
 public record NodeStatus(
         int nodeId,
@@ -36,9 +37,10 @@ public record NodeStatus(
         boolean hasSlowDisk,
         List<Integer> pinnedGroupIds,
         List<PlacementTask> placementTasks,
-        List<GroupVoters> changingGroups) {
+        List<GroupVoters> changingGroups,
+        List<SlowNode> slowNodes) {
 
-    /** Creates the status of a node that reports neither tasks of automatic placement nor changing groups. */
+    /** Creates the status of a node that reports no tasks of automatic placement, changing groups or slow nodes. */
     public NodeStatus(
             int nodeId,
             String name,
@@ -66,6 +68,7 @@ public record NodeStatus(
                 hasSlowDisk,
                 pinnedGroupIds,
                 List.of(),
+                List.of(),
                 List.of());
     }
 
@@ -82,6 +85,12 @@ public record NodeStatus(
             List<Replica> replicas,
             List<String> faults) {
         this(nodeId, name, pid, uptimeMs, incarnation, dataBytes, rssBytes, store, replicas, faults, false, List.of());
+    }
+
+    /** Returns whether the node knows that it is much slower than its peers, so that it should lead no group. */
+    @Internal
+    public boolean isSlow() {
+        return hasSlowDisk || slowNodes.stream().anyMatch(slow -> slow.nodeId() == nodeId);
     }
 
     /**

@@ -50,6 +50,7 @@ final class ResponseCodec {
     private static final int SHARD_MAP_WITH_ZONES = 93;
     private static final int STATUS_WITH_PLACEMENT = 94;
     private static final int STATUS_WITH_TASKS = 95;
+    private static final int STATUS_WITH_SLOW_NODES = 96;
 
     private static final Response.Code[] CODES = Response.Code.values();
     private static final Freshness.Level[] LEVELS = Freshness.Level.values();
@@ -220,7 +221,8 @@ final class ResponseCodec {
             case MERGED_PAGE -> readMergedPage(in);
             case SHARD_MAP -> new Response.MapReply(ShardMapCodec.read(in));
             case SHARD_MAP_WITH_ZONES -> new Response.MapReply(ShardMapCodec.readWithZones(in));
-            case STATUS, STATUS_WITH_PLACEMENT, STATUS_WITH_TASKS -> new Response.StatusReply(readNodeStatus(in, kind));
+            case STATUS, STATUS_WITH_PLACEMENT, STATUS_WITH_TASKS, STATUS_WITH_SLOW_NODES ->
+                new Response.StatusReply(readNodeStatus(in, kind));
             case VERSION -> new Response.VersionReply(in.string());
             case DIAGNOSTICS -> new Response.SightReply(DiagnosticsCodec.read(in));
             case ENTRY_SUMMARIES -> new Response.EntryTextsReply(in.readList(4, DiagnosticsCodec::readLogEntrySummary));
@@ -414,13 +416,26 @@ final class ResponseCodec {
             out.bool(status.hasSlowDisk());
             ConfigurationCodec.writeNodeIds(out, status.pinnedGroupIds());
         }
-        if (kindOf(status) == STATUS_WITH_TASKS) {
+        if (kindOf(status) >= STATUS_WITH_TASKS) {
             out.writeList(status.placementTasks(), ResponseCodec::writePlacementTask);
             out.writeList(status.changingGroups(), (writer, group) -> {
                 writer.varint(group.groupId());
                 ConfigurationCodec.writeNodeIds(writer, group.nodeIds());
             });
         }
+        if (kindOf(status) == STATUS_WITH_SLOW_NODES) {
+            out.writeList(status.slowNodes(), (writer, slow) -> {
+                writer.varint(slow.nodeId());
+                writer.varint(slow.cause().ordinal());
+                writer.varint(slow.latencyMs());
+                writer.varint(slow.peerLatencyMs());
+            });
+        }
+    }
+
+    private static SlowNode readSlowNode(BytesReader in) throws ProtocolException {
+        SlowNode.Cause[] causes = SlowNode.Cause.values();
+        return new SlowNode(in.varintAsInt(), causes[in.varint(causes.length - 1)], in.varintAsInt(), in.varintAsInt());
     }
 
     private static void writePlacementTask(BytesWriter out, PlacementTask task) {
@@ -437,7 +452,10 @@ final class ResponseCodec {
 
     /** Returns the oldest type of response that can carry the status. */
     private static int kindOf(NodeStatus status) {
-        if (!status.placementTasks().isEmpty() || !status.changingGroups().isEmpty()) {
+        if (!status.slowNodes().isEmpty()) {
+            return STATUS_WITH_SLOW_NODES;
+        } else if (!status.placementTasks().isEmpty()
+                || !status.changingGroups().isEmpty()) {
             return STATUS_WITH_TASKS;
         }
         return status.hasSlowDisk() || !status.pinnedGroupIds().isEmpty() ? STATUS_WITH_PLACEMENT : STATUS;
@@ -471,11 +489,12 @@ final class ResponseCodec {
                 in.readList(1, BytesReader::string),
                 hasPlacement && in.bool(),
                 hasPlacement ? ConfigurationCodec.readNodeIds(in) : List.of(),
-                kind == STATUS_WITH_TASKS ? in.readList(5, ResponseCodec::readPlacementTask) : List.of(),
-                kind == STATUS_WITH_TASKS
+                kind >= STATUS_WITH_TASKS ? in.readList(5, ResponseCodec::readPlacementTask) : List.of(),
+                kind >= STATUS_WITH_TASKS
                         ? in.readList(
                                 2, each -> new GroupVoters(each.varintAsInt(), ConfigurationCodec.readNodeIds(each)))
-                        : List.of());
+                        : List.of(),
+                kind == STATUS_WITH_SLOW_NODES ? in.readList(4, ResponseCodec::readSlowNode) : List.of());
     }
 
     private static NodeStatus.Replica readReplicaStatus(BytesReader in) throws ProtocolException {

@@ -69,7 +69,7 @@ class FrameCodecTest {
     }
 
     private static boolean hasOptionalTrailingFields(Hello hello) {
-        return hello.at() != 0 || !hello.token().isEmpty();
+        return hello.at() != 0 || !hello.token().isEmpty() || hello.forwardTo() != 0;
     }
 
     @Test

@@ -30,6 +30,7 @@ final class SampleFrames {
         }
         frames.add(Hello.ofClient(randomText(), randomText()).placedAt(1 + randomInt() / 2));
         frames.add(Hello.ofClient(randomText(), randomText()).withToken("t" + randomText()));
+        frames.add(Hello.ofClient(randomText(), randomText()).withForwardTo(1 + randomInt() / 2));
         for (HelloReply.Code code : HelloReply.Code.values()) {
             frames.add(new HelloReply.Refused(code, randomText()));
         }
@@ -408,7 +409,11 @@ final class SampleFrames {
                         ? List.of()
                         : List.of(new PlacementTask(
                                 randomInt(), randomText(), randomText(), randomLong(), random.nextBoolean())),
-                random.nextBoolean() ? List.of() : List.of(new GroupVoters(randomInt(), List.of(randomInt()))));
+                random.nextBoolean() ? List.of() : List.of(new GroupVoters(randomInt(), List.of(randomInt()))),
+                random.nextBoolean()
+                        ? List.of()
+                        : List.of(new SlowNode(
+                                randomInt(), SlowNode.Cause.values()[random.nextInt(3)], randomInt(), randomInt())));
     }
 
     private NodeSight randomNodeDiagnostics() {

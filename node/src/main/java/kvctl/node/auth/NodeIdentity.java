@@ -52,9 +52,13 @@ public record NodeIdentity(
         Hello hello = Hello.ofPeer(clusterId, node.id(), node.name(), incarnation)
                 .withMinVersion(topology.placement().minProtocolVersion())
                 .withLayout(InitialLayout.format(topology));
-        boolean safe = tls != null
+        return access.peerToken().isEmpty() || !maySendTokenTo(peer) ? hello : hello.withToken(access.peerToken());
+    }
+
+    /** Returns false if another local user could be listening at a peer's address, and would read the token. */
+    public boolean maySendTokenTo(InetSocketAddress peer) {
+        return tls != null
                 || ListeningSocket.isTrustedEndpoint(peer.getAddress().getHostAddress(), peer.getPort());
-        return access.peerToken().isEmpty() || !safe ? hello : hello.withToken(access.peerToken());
     }
 
     /**

@@ -84,6 +84,9 @@ public sealed interface ControlMessage {
     sealed interface OfPlacement extends ControlMessage {
         /** Returns the first protocol version that has this message. */
         default int minVersion() {
+            if (this instanceof OfLatency) {
+                return Hello.LATENCY_VERSION;
+            }
             return this instanceof PlacementPoll
                             || this instanceof PlacementReport
                             || this instanceof LeadershipTransferRequest
@@ -96,8 +99,8 @@ public sealed interface ControlMessage {
      * Requests a {@link PlacementReport}. Only a controller of protocol version 11 sends it on its own.
      *
      * @param pollMs the time on the sender's clock, which the report repeats
-     * @param slowNodeIds the nodes that have a slow disk
-     * @param needsProbes whether a node that is idle should measure its disk
+     * @param slowNodeIds the nodes that have a slow disk; only controllers before protocol version 13 list them
+     * @param needsProbes whether a node that is idle should measure its disk; only those controllers ask for that
      */
     record PlacementPoll(long pollMs, List<Integer> slowNodeIds, boolean needsProbes) implements OfPlacement {}
 
@@ -123,7 +126,7 @@ public sealed interface ControlMessage {
      * @param isPinned whether a user has chosen this leader
      * @param bytes an estimate of the size of the group's rows
      * @param responsiveIds the followers that have responded recently
-     * @param candidateIds those of them that vote, have nearly all entries and have enough space
+     * @param candidateIds those of them that vote, have nearly all entries and enough space, and are not slow
      */
     record LedGroup(
             int groupId,
@@ -180,6 +183,54 @@ public sealed interface ControlMessage {
 
     /** Asks the node that leads a group in the given term to transfer its leadership. */
     record LeadershipTransferRequest(int groupId, long term, int toNodeId) implements OfPlacement {}
+
+    /** A message with which nodes compare their latencies. */
+    sealed interface OfLatency extends OfPlacement {}
+
+    /**
+     * Measures the round trip to a peer, which responds with a {@link LatencyReport}.
+     *
+     * @param isSuspicious whether the sender has noticed something slow, so that the peer should measure its links too
+     * @param isPadded whether the probe fills a whole packet, so that it stalls a link that loses only large ones
+     */
+    record LatencyProbe(long round, boolean isSuspicious, boolean isPadded) implements OfLatency {}
+
+    /**
+     * Describes a node and its links in response to a {@link LatencyProbe}.
+     *
+     * @param syncMs the time that the node's recent syncs have taken
+     * @param isBusy whether the node has so much work that the work itself delays its messages
+     * @param isStarved whether the node often wakes up much later than it intends to
+     * @param votingGroupIds the groups in which the node can vote and store entries
+     */
+    record LatencyReport(
+            long round,
+            int syncMs,
+            boolean isBusy,
+            boolean isStarved,
+            List<Integer> votingGroupIds,
+            List<LinkLatency> links)
+            implements OfLatency {}
+
+    /**
+     * The time that it takes to replicate an entry over a link: a round trip and the slower of the two disks.
+     *
+     * @param lowMs a time that the link has exceeded often, and throughout the measurement
+     * @param highMs a time that it has exceeded hardly ever
+     */
+    record LinkLatency(int nodeId, int lowMs, int highMs) {
+        /** Returns the latency of a link on which nothing has arrived for a while. */
+        public static LinkLatency ofSilentNode(int nodeId) {
+            return new LinkLatency(nodeId, Integer.MAX_VALUE, Integer.MAX_VALUE);
+        }
+
+        public boolean isSilent() {
+            return lowMs == Integer.MAX_VALUE;
+        }
+    }
+
+    /** Reports to the controller's leader that the sender is slow, and should get no replicas or leaderships. */
+    record SlowNodeReport() implements OfLatency {}
 
     /** A probe that shows the fault injector that the link works in this direction. It has no other effect. */
     record LinkProbe(long number) implements ControlMessage {}

@@ -1,21 +1,26 @@
 package kvctl.node.control;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import kvctl.node.control.ControlMessage.DetailedPoll;
 import kvctl.node.control.ControlMessage.DetailedReport;
+import kvctl.node.control.ControlMessage.LatencyProbe;
+import kvctl.node.control.ControlMessage.LatencyReport;
 import kvctl.node.control.ControlMessage.LeadershipTransferRequest;
 import kvctl.node.control.ControlMessage.LearnerProgress;
 import kvctl.node.control.ControlMessage.LedGroup;
+import kvctl.node.control.ControlMessage.LinkLatency;
 import kvctl.node.control.ControlMessage.Links;
 import kvctl.node.control.ControlMessage.OfPlacement;
 import kvctl.node.control.ControlMessage.Ping;
 import kvctl.node.control.ControlMessage.PlacementPoll;
 import kvctl.node.control.ControlMessage.PlacementReport;
 import kvctl.node.control.ControlMessage.Relayed;
+import kvctl.node.control.ControlMessage.SlowNodeReport;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
@@ -29,6 +34,12 @@ final class PlacementMessageCodec {
     private static final int DETAILED_REPORT = 15;
     private static final int PING = 16;
     private static final int RELAYED = 17;
+    private static final int LATENCY_PROBE = 18;
+    private static final int LATENCY_REPORT = 19;
+    private static final int SLOW_NODE_REPORT = 20;
+
+    /** The MTU of Ethernet, which the probe and its headers exceed. */
+    private static final int PADDING_BYTES = 1500;
 
     private PlacementMessageCodec() {}
 
@@ -57,6 +68,16 @@ final class PlacementMessageCodec {
             out.varint(ping.round());
             out.u64(ping.sentMs());
             out.bool(ping.isReply());
+        } else if (message instanceof LatencyProbe probe) {
+            out.u8(LATENCY_PROBE);
+            out.varint(probe.round());
+            out.bool(probe.isSuspicious());
+            out.bytes(new byte[probe.isPadded() ? PADDING_BYTES : 0]);
+        } else if (message instanceof LatencyReport report) {
+            out.u8(LATENCY_REPORT);
+            writeLatencyReport(out, report);
+        } else if (message instanceof SlowNodeReport) {
+            out.u8(SLOW_NODE_REPORT);
         } else {
             Relayed relayed = (Relayed) message;
             out.u8(RELAYED);
@@ -107,6 +128,20 @@ final class PlacementMessageCodec {
         writeAttempts(out, report.replacedAttempts());
     }
 
+    private static void writeLatencyReport(BytesWriter out, LatencyReport report) {
+        out.varint(report.round());
+        out.varint(report.syncMs());
+        out.bool(report.isBusy());
+        out.bool(report.isStarved());
+        writeIds(out, report.votingGroupIds());
+        out.varint(report.links().size());
+        for (LinkLatency link : report.links()) {
+            out.varint(link.nodeId());
+            out.varint(link.lowMs());
+            out.varint(link.highMs());
+        }
+    }
+
     private static void writeAttempts(BytesWriter out, Map<Integer, Integer> attempts) {
         writeIds(out, attempts.keySet());
         attempts.values().forEach(out::varint);
@@ -136,6 +171,10 @@ final class PlacementMessageCodec {
                         readLearners(in),
                         readAttempts(in));
             case PING -> new Ping(in.varint(), in.u64(), in.bool());
+            case LATENCY_PROBE -> new LatencyProbe(in.varint(), in.bool(), readPadding(in));
+            case LATENCY_REPORT ->
+                new LatencyReport(in.varint(), readInt(in), in.bool(), in.bool(), readIds(in), readLinkLatencies(in));
+            case SLOW_NODE_REPORT -> new SlowNodeReport();
             default -> throw new ProtocolException("unknown control message type: " + kind);
         };
     }
@@ -173,6 +212,22 @@ final class PlacementMessageCodec {
             learners.add(new LearnerProgress(readInt(in), readInt(in), in.varint(), in.varint(), in.varint()));
         }
         return learners;
+    }
+
+    private static boolean readPadding(BytesReader in) throws ProtocolException {
+        byte[] padding = in.bytes();
+        if (padding.length > 0 && !Arrays.equals(padding, new byte[PADDING_BYTES])) {
+            throw new ProtocolException("a latency probe has invalid padding");
+        }
+        return padding.length > 0;
+    }
+
+    private static List<LinkLatency> readLinkLatencies(BytesReader in) throws ProtocolException {
+        List<LinkLatency> links = new ArrayList<>();
+        for (int remaining = in.count(3); remaining > 0; remaining--) {
+            links.add(new LinkLatency(readInt(in), readInt(in), readInt(in)));
+        }
+        return links;
     }
 
     private static List<Integer> readIds(BytesReader in) throws ProtocolException {

@@ -11,6 +11,7 @@ import kvctl.node.placement.LeaderPlanner;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
+import kvctl.protocol.SlowNode;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +32,7 @@ final class LeaderTracker {
     /** The term in which a user chose this node as the leader, by group id. */
     private final Map<Integer, Long> pinnedTerms = new TreeMap<>();
 
-    private List<Integer> slowNodeIds = List.of();
+    private List<SlowNode> slowNodes = List.of();
 
     /**
      * Creates a leader tracker for this node.
@@ -108,13 +109,25 @@ final class LeaderTracker {
                 && term == raft.replicaStatus(groupId).currentTerm();
     }
 
-    /** Returns the nodes with a slow disk, as last announced by the controller's leader. */
-    List<Integer> slowNodeIds() {
-        return slowNodeIds;
+    /** Returns the slow nodes among this node and its peers. */
+    List<SlowNode> slowNodes() {
+        return slowNodes;
     }
 
-    void setSlowNodeIds(List<Integer> nodeIds) {
-        slowNodeIds = nodeIds;
+    void setSlowNodes(List<SlowNode> nodes) {
+        slowNodes = List.copyOf(nodes);
+    }
+
+    @Nullable
+    SlowNode findSlowNode(int nodeId) {
+        return slowNodes.stream()
+                .filter(slow -> slow.nodeId() == nodeId)
+                .findFirst()
+                .orElse(null);
+    }
+
+    boolean isSlow(int nodeId) {
+        return findSlowNode(nodeId) != null;
     }
 
     /** Returns the id of the group's leader, or 0 if the leader is unknown or is this node. */
@@ -133,7 +146,7 @@ final class LeaderTracker {
 
     /**
      * Selects the target of a leadership transfer: a responsive follower whose log is nearly up to date, and if
-     * possible one without a slow disk. Returns null if there is none, or if this replica is not the leader.
+     * possible one that is not slow. Returns null if there is none, or if this replica is not the leader.
      *
      * @param requiredLevel the worst free-space level that the target may have
      * @param preferred the id of the node to select if it qualifies, or 0 for no preference
@@ -145,7 +158,7 @@ final class LeaderTracker {
         for (RaftStatus.FollowerStatus peer : status.peers()) {
             if (!canTakeOver(status, peer, requiredLevel, replicaMs)) {
                 continue;
-            } else if (slowNodeIds.contains(peer.nodeId())) {
+            } else if (isSlow(peer.nodeId())) {
                 slowFollower = peer;
             } else if (peer.nodeId() == preferred) {
                 return peer;

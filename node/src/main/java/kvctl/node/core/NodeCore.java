@@ -20,11 +20,13 @@ import kvctl.node.memory.MemoryBudget.Share;
 import kvctl.node.migration.MembershipReconciler;
 import kvctl.node.migration.MigrationLimits;
 import kvctl.node.migration.ShardMigrator;
+import kvctl.node.placement.NodeLoad;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
+import kvctl.protocol.SlowNode;
 import kvctl.raft.Message;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.Outbox;
@@ -55,6 +57,8 @@ public final class NodeCore {
     private final ShardSnapshotRegistry views;
     private final NodeStatusReporter reporter;
     private final RequestRouter router;
+    private final NodeLoad load = new NodeLoad();
+    private final LeaderChallenger challenger;
     private final PlacementAgent placement;
     private final MemoryBudget memory;
     private final long maxEntryDelayMs;
@@ -185,7 +189,8 @@ public final class NodeCore {
         this.views = new ShardSnapshotRegistry(dependencies.random(), storage);
         LocalGroups groups = new LocalGroups(raft, replicaManager, leaders, reporter, mapCache::shardMap);
         this.router = new RequestRouter(groups, views);
-        this.placement = new PlacementAgent(groups, dependencies, nowMs);
+        this.challenger = new LeaderChallenger(groups, transport, load);
+        this.placement = new PlacementAgent(groups, dependencies, load, challenger, nowMs);
         router.setNowMs(nowMs);
         tryBootstrapCluster();
         reconcileWithShardMap(nowMs);
@@ -234,9 +239,15 @@ public final class NodeCore {
         placement.setIntervalMs(intervalMs);
     }
 
+    /** Changes the interval between latency probes, for use in simulations. With 0, slow leaders are not replaced. */
+    public void setLatencyRoundMs(long roundMs) {
+        challenger.setRoundMs(roundMs);
+    }
+
     /** Sets the receiver of the messages that describe each automatic action and its reason. */
     public void setPlacementLog(Consumer<String> log) {
         placement.setLog(log);
+        challenger.setLog(log);
     }
 
     // --- Input ---
@@ -257,7 +268,7 @@ public final class NodeCore {
 
     /** Processes a Raft message from another node's replica. */
     public void receive(int groupId, int from, Message message, long nowMs) {
-        if (watermarks.hasSpaceForMessage(message)) {
+        if (watermarks.hasSpaceForMessage(message) && !challenger.shouldIgnore(groupId, from, message)) {
             raft.receive(groupId, from, message, nowMs);
         }
     }
@@ -304,6 +315,7 @@ public final class NodeCore {
         watermarks.updateLocalSpaceLevel(storage.freeBytes(), mapCache.shardMap(), nowMs);
         router.keyVersionFloorEnforcer().proposeVersionRaiseWhereNeeded();
         placement.tick(mapCache.shardMap(), nowMs);
+        challenger.tick(nowMs);
         raft.tickAndCollectSaves(nowMs);
     }
 
@@ -335,20 +347,20 @@ public final class NodeCore {
 
     /** Returns whether {@link #persistState} has anything to write. */
     public boolean hasUnsavedState() {
-        return raft.hasUnsavedState() || placement.isProbeDue();
+        return raft.hasUnsavedState() || load.isSyncRequested();
     }
 
     /** Persists all state that the rest of this event-loop iteration depends on. */
     public void persistState() {
-        if (placement.isProbeDue() && !raft.hasUnsavedState()) {
+        if (load.isSyncRequested() && !raft.hasUnsavedState()) {
             storage.syncUnchangedHardState();
         }
         raft.save();
     }
 
-    /** Records how long {@link #persistState} has taken, so that a slow disk can be detected. */
-    public void recordSyncTime(long durationMs, long nowMs) {
-        placement.recordSync(durationMs, nowMs);
+    /** Returns the measurements in which the caller records its iterations and the time of {@link #persistState}. */
+    public NodeLoad load() {
+        return load;
     }
 
     /**
@@ -438,7 +450,8 @@ public final class NodeCore {
      * ignores migrations, membership changes, key expiry and waiting requests.
      */
     public long nextLowPrecisionTimerMs() {
-        long pollMs = Math.min(mapCache.nextPollTimeMs(), placement.nextDeadlineMs());
+        long pollMs =
+                Math.min(mapCache.nextPollTimeMs(), Math.min(placement.nextDeadlineMs(), challenger.nextDeadlineMs()));
         return Math.min(raft.nextDeadlineMs(), Math.min(pollMs, router.nextWatchTimeoutMs()));
     }
 
@@ -510,9 +523,9 @@ public final class NodeCore {
         return leaders.isPinned(groupId);
     }
 
-    /** Returns the nodes with a slow disk, as last announced by the controller's leader. */
+    /** Returns the slow nodes among this node and its peers. */
     public List<Integer> slowNodeIds() {
-        return leaders.slowNodeIds();
+        return leaders.slowNodes().stream().map(SlowNode::nodeId).toList();
     }
 
     /** Returns what automatic placement is doing or waiting for. Only the controller's leader knows that. */

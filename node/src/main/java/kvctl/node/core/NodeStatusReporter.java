@@ -18,6 +18,7 @@ import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
+import kvctl.protocol.SlowNode;
 import kvctl.raft.Entry;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
@@ -76,6 +77,7 @@ final class NodeStatusReporter {
         }
         NodeCore.ProcessDetails process = dependencies.processInfo().get();
         DiskUsage usage = dependencies.storage().diskUsage();
+        SlowNode slow = leaders.findSlowNode(replicaManager.localNode().id());
         return new NodeStatus(
                 replicaManager.localNode().id(),
                 replicaManager.localNode().name(),
@@ -87,10 +89,11 @@ final class NodeStatusReporter {
                 storageStatus(usage),
                 replicas,
                 process.faults(),
-                leaders.slowNodeIds().contains(replicaManager.localNode().id()),
+                slow != null && slow.cause() == SlowNode.Cause.DISK,
                 raft.groupIds().stream().filter(leaders::isPinned).toList(),
                 placementTasks.get(),
-                findChangingGroups());
+                findChangingGroups(),
+                leaders.slowNodes());
     }
 
     private List<GroupVoters> findChangingGroups() {

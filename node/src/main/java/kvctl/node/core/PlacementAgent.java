@@ -1,6 +1,5 @@
 package kvctl.node.core;
 
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -12,6 +11,7 @@ import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.placement.LinkMonitor;
+import kvctl.node.placement.NodeLoad;
 import kvctl.node.placement.PlacementManager;
 import kvctl.protocol.Change;
 import kvctl.protocol.Hello;
@@ -30,9 +30,6 @@ import org.jspecify.annotations.Nullable;
  * node's event loop thread uses this class.
  */
 final class PlacementAgent implements PlacementManager.Host {
-    /** The reported time per sync is the median of this many syncs, so that a single stall does not count. */
-    private static final int SYNC_SAMPLES = 5;
-
     /** New replicas leave at least one in this many bytes of the node's space free. */
     private static final int RESERVE_DIVISOR = 5;
 
@@ -47,13 +44,12 @@ final class PlacementAgent implements PlacementManager.Host {
     private final NodeCore.PeerTransport sender;
     private final LinkMonitor links;
     private final long startMs;
-    private final ArrayDeque<Integer> syncTimesMs = new ArrayDeque<>();
+    private final NodeLoad load;
+    private final LeaderChallenger challenger;
     private long intervalMs = PlacementManager.POLL_INTERVAL_MS;
     private Consumer<String> log = message -> {};
     private @Nullable PlacementManager manager;
     private Map<Integer, Integer> attempts = Map.of();
-    private long lastSyncMs;
-    private boolean isProbeDue;
     private long nowMs;
 
     /** The commit index of each group at the last check of the replicas' progress. */
@@ -62,7 +58,12 @@ final class PlacementAgent implements PlacementManager.Host {
     private List<Integer> readyGroupIds = List.of();
     private long nextProgressCheckMs;
 
-    PlacementAgent(LocalGroups groups, NodeCore.Dependencies dependencies, long nowMs) {
+    PlacementAgent(
+            LocalGroups groups,
+            NodeCore.Dependencies dependencies,
+            NodeLoad load,
+            LeaderChallenger challenger,
+            long nowMs) {
         this.nodeId = groups.replicaManager().localNode().id();
         this.raft = groups.raft();
         this.replicas = groups.replicaManager();
@@ -71,7 +72,8 @@ final class PlacementAgent implements PlacementManager.Host {
         this.sender = dependencies.transport();
         this.links = new LinkMonitor(sender, replicas.localNode().settings().electionMs());
         this.startMs = nowMs;
-        this.lastSyncMs = nowMs;
+        this.load = load;
+        this.challenger = challenger;
         this.nextProgressCheckMs = nowMs;
     }
 
@@ -94,10 +96,9 @@ final class PlacementAgent implements PlacementManager.Host {
             return;
         } else if (manager == null) {
             manager = new PlacementManager(
-                    intervalMs, replicas.clusterServiceSettings().replaceAfterMs(), leaders.slowNodeIds(), this);
+                    intervalMs, replicas.clusterServiceSettings().replaceAfterMs(), this);
         }
         if (nowMs >= manager.nextTickMs()) {
-
             manager.tick(map, replicas.controllerStateMachine().desiredMembership(), nowMs);
         }
     }
@@ -170,20 +171,29 @@ final class PlacementAgent implements PlacementManager.Host {
             respond.accept(answer(poll));
         } else if (message instanceof ControlMessage.DetailedPoll poll) {
             respond.accept(answer(poll));
+            if (leaders.isSlow(nodeId)) {
+                respond.accept(new ControlMessage.SlowNodeReport());
+            }
         } else if (message instanceof ControlMessage.LeadershipTransferRequest request) {
-            transferLeadership(request);
+            transferLeadership(from, request);
         } else if (message instanceof ControlMessage.Ping ping) {
             links.onPing(from, ping, nowMs);
         } else if (message instanceof ControlMessage.DetailedReport report && manager != null) {
             manager.onReport(from, report, nowMs);
+        } else if (message instanceof ControlMessage.SlowNodeReport && manager != null) {
+            manager.onSlowNode(from, nowMs);
+        } else {
+            challenger.handleMessage(from, message, nowMs);
         }
     }
 
-    /** Starts a transfer unless the request is outdated. A transfer to a node that lags would block writes. */
-    private void transferLeadership(ControlMessage.LeadershipTransferRequest request) {
+    /**
+     * Starts a transfer unless the request is outdated. A transfer to a node that lags would block writes. A pin yields
+     * only to a follower that finds this node too slow.
+     */
+    private void transferLeadership(int from, ControlMessage.LeadershipTransferRequest request) {
         int groupId = request.groupId();
-        if (!leaders.isLeader(groupId)
-                || leaders.isPinned(groupId) && !leaders.slowNodeIds().contains(nodeId)) {
+        if (!leaders.isLeader(groupId) || leaders.isPinned(groupId) && from != request.toNodeId()) {
             return;
         }
         RaftStatus status = raft.replicaStatus(groupId);
@@ -228,17 +238,17 @@ final class PlacementAgent implements PlacementManager.Host {
     }
 
     private ControlMessage.PlacementReport answer(ControlMessage.PlacementPoll poll) {
-        leaders.setSlowNodeIds(poll.slowNodeIds());
-        isProbeDue |= poll.needsProbes() && nowMs - lastSyncMs >= intervalMs / 2;
+        if (poll.needsProbes()) {
+            load.requestSync(intervalMs / 2, nowMs);
+        }
         if (nowMs >= nextProgressCheckMs) {
             nextProgressCheckMs = nowMs + intervalMs / 2;
             checkProgress();
         }
-        List<Integer> times = syncTimesMs.stream().sorted().toList();
         return new ControlMessage.PlacementReport(
                 poll.pollMs(),
                 Math.max(0, nowMs - startMs),
-                times.isEmpty() ? 0 : times.get(times.size() / 2),
+                load.syncMs(),
                 spareBytes(),
                 readyGroupIds,
                 raft.groupIds().stream()
@@ -293,7 +303,9 @@ final class PlacementAgent implements PlacementManager.Host {
                         .filter(peer -> leaders.isFollowerResponsive(peer, nowMs))
                         .map(RaftStatus.FollowerStatus::nodeId)
                         .toList(),
-                findCandidateIds(status));
+                findCandidateIds(status).stream()
+                        .filter(id -> !challenger.isWorseLeader(id, status.members()))
+                        .toList());
     }
 
     private Stream<ControlMessage.LearnerProgress> describeLearners(int groupId) {
@@ -306,21 +318,5 @@ final class PlacementAgent implements PlacementManager.Host {
                         peer.matchIndex(),
                         peer.snapshotOffset(),
                         Math.max(0, status.commitIndex() - peer.matchIndex())));
-    }
-
-    // --- Disk measurements ---
-
-    /** Returns whether this iteration must sync even if it has nothing to save, so that the disk is measured. */
-    boolean isProbeDue() {
-        return isProbeDue;
-    }
-
-    void recordSync(long durationMs, long newNowMs) {
-        if (syncTimesMs.size() == SYNC_SAMPLES) {
-            syncTimesMs.removeFirst();
-        }
-        syncTimesMs.addLast((int) Math.min(Integer.MAX_VALUE, Math.max(0, durationMs)));
-        lastSyncMs = newNowMs;
-        isProbeDue = false;
     }
 }

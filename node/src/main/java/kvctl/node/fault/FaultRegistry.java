@@ -205,6 +205,11 @@ public final class FaultRegistry {
         return rulesForNode(active.outbound, nodeId);
     }
 
+    /** Returns whether any fault applies to the traffic to or from another node. */
+    public boolean hasLinkFaultsWith(int nodeId) {
+        return inboundRulesFrom(nodeId) != null || outboundRulesTo(nodeId) != null;
+    }
+
     public boolean isLinkCutTo(int nodeId) {
         LinkFaultRules rules = outboundRulesTo(nodeId);
         return rules != null && rules.isCut();

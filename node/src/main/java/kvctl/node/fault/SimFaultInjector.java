@@ -123,7 +123,7 @@ public final class SimFaultInjector {
      * pauses.
      */
     public void enableReplicaClockFaults() {
-        clock = new RaftTimerClock(host.nowMs(), 0, faults::toSkewedTimeMs);
+        clock = clock != null ? clock : new RaftTimerClock(host.nowMs(), 0, faults::toSkewedTimeMs);
     }
 
     /** Returns the current time as the replicas see it. See {@link RaftTimerClock#advanceAndGetMs}. */

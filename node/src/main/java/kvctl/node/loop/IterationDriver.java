@@ -100,6 +100,12 @@ public final class IterationDriver {
     private long sleepMs;
     private boolean isSaving;
     private long saveStartMs;
+
+    // The real times at which the current iteration began and the previous one ended, and the size of the input.
+    private long beginMs;
+    private long lastEndMs;
+    private long inputBytes;
+
     private long announceAtMs = Long.MAX_VALUE;
     private long lastStatePollMs = Long.MIN_VALUE / 2;
     private long lastMaintenanceMs = Long.MIN_VALUE / 2;
@@ -110,6 +116,7 @@ public final class IterationDriver {
         this.core = core;
         this.environment = environment;
         this.phaseMs = environment.realTimeMs();
+        this.lastEndMs = phaseMs;
     }
 
     /** Returns how long the loop may sleep before the next iteration, unless the inbox has or receives input. */
@@ -137,6 +144,7 @@ public final class IterationDriver {
         // Read the clock only after draining the inbox. The process may have been paused before the drain, and must not
         // serve the new requests with a time from before the pause (HAZARDS C7).
         long realMs = environment.realTimeMs();
+        beginMs = realMs;
         long nowMs = environment.advanceReplicaClock(sleepMs);
         long skippedMs = environment.takeSkippedMs();
         if (skippedMs > 0) {
@@ -165,8 +173,9 @@ public final class IterationDriver {
     /** Sends the messages that had to wait for the disk, applies committed entries and responds to clients. */
     public void finish() {
         long nowMs = environment.advanceReplicaClock(0);
+        long syncMs = isSaving ? environment.realTimeMs() - saveStartMs : 0;
         if (isSaving) {
-            core.recordSyncTime(environment.realTimeMs() - saveStartMs, nowMs);
+            core.load().recordSync(syncMs, nowMs);
         }
         environment.onPhaseCompleted(Phase.SAVED, nowMs);
         core.finishIteration(nowMs);
@@ -174,13 +183,17 @@ public final class IterationDriver {
         environment.flushMessages();
         environment.onPhaseCompleted(Phase.RESPONDED, nowMs);
         environment.flushResponses();
-        runPeriodicTasks(nowMs);
+        long realMs = environment.realTimeMs();
+        long lateMs = Math.max(0, beginMs - lastEndMs - sleepMs);
+        core.load().recordIteration(realMs - lastEndMs, realMs - beginMs - syncMs, lateMs, inputBytes);
+        lastEndMs = realMs;
+        inputBytes = 0;
+        runPeriodicTasks(realMs, nowMs);
     }
 
-    private void runPeriodicTasks(long nowMs) {
+    private void runPeriodicTasks(long realMs, long nowMs) {
         // The poll interval is measured in real time, because an injected clock slowdown must not delay updates for
         // diagnostics clients.
-        long realMs = environment.realTimeMs();
         if (environment.takeVoteActivity() || realMs - lastStatePollMs >= STATE_POLL_INTERVAL_MS) {
             lastStatePollMs = realMs;
             environment.pollStateChanges(nowMs);
@@ -193,6 +206,7 @@ public final class IterationDriver {
     }
 
     private void handleMessage(InboundMessage inbound, long nowMs) {
+        inputBytes += inbound.bytes();
         if (inbound.controlMessage() == null) {
             environment.onRaftMessage(inbound.message());
             core.receive(inbound.groupId(), inbound.from(), inbound.message(), nowMs);
@@ -204,6 +218,7 @@ public final class IterationDriver {
     }
 
     private void handleRequest(PendingRequest pending, long realMs, long nowMs) {
+        inputBytes += pending.bytes();
         if (!environment.interceptRequest(pending, realMs, nowMs)) {
             core.handleRequest(pending, realMs, nowMs);
         }

@@ -1,7 +1,6 @@
 package kvctl.node.placement;
 
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -20,8 +19,8 @@ import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Polls all nodes and starts automatic actions. It replaces the replicas of silent nodes, moves leaders away from slow
- * disks and, unless the cluster is changing, balances the leaders. An instance exists while its node leads the
+ * Polls all nodes and starts automatic actions. It replaces the replicas of silent nodes and, unless the cluster is
+ * changing, balances the leaders. An instance exists while its node leads the
  * controller, and only that node's event loop uses it.
  */
 public final class PlacementManager {
@@ -56,7 +55,6 @@ public final class PlacementManager {
     private final Host host;
     private final NodeBackoff backoff;
     private final NodeReports reports;
-    private final SlowDiskDetector disks;
     private final CopyTracker copies;
     private @Nullable PendingTransfer pending;
     private List<PlacementTask> repairTasks = List.of();
@@ -74,15 +72,13 @@ public final class PlacementManager {
      * Creates the manager for a new leader of the controller.
      *
      * @param replaceAfterMs the setting {@code replace_after}; see {@link kvctl.node.topology.Topology.Service}
-     * @param slowNodeIds the nodes with a slow disk, according to the previous leader
      */
-    public PlacementManager(long intervalMs, int replaceAfterMs, List<Integer> slowNodeIds, Host host) {
+    public PlacementManager(long intervalMs, int replaceAfterMs, Host host) {
         this.intervalMs = intervalMs;
         this.replaceAfterMs = replaceAfterMs == Integer.MAX_VALUE ? 0 : replaceAfterMs;
         this.host = host;
         this.backoff = new NodeBackoff(intervalMs);
         this.reports = new NodeReports(intervalMs, backoff);
-        this.disks = new SlowDiskDetector(slowNodeIds);
         this.copies = new CopyTracker(intervalMs);
     }
 
@@ -104,6 +100,11 @@ public final class PlacementManager {
         reports.record(nodeId, report, pending == null ? -1 : pending.transfer().groupId(), receivedMs);
     }
 
+    /** Treats a node that is slow like one that has just failed, so that it is given no work. */
+    public void onSlowNode(int nodeId, long receivedMs) {
+        backoff.recordFailure(nodeId, receivedMs);
+    }
+
     /** Polls the nodes if that is due, and starts the next actions. */
     public void tick(ShardMap map, DesiredMembership membership, long newNowMs) {
         nowMs = newNowMs;
@@ -111,26 +112,20 @@ public final class PlacementManager {
         if (nowMs >= nextPollMs) {
             Map<Integer, Leader> leaders = reports.leaders(map);
             nextPollMs = nowMs + intervalMs;
-            disks.update(map, reports, host::log);
-            disks.slowNodeIds().forEach(id -> backoff.recordFailure(id, nowMs));
             copies.update(map, membership, reports, nowMs);
             repairGroups(map, membership, leaders);
-            Transfer wanted = planBalancing(
-                    map,
-                    leaders,
-                    leader -> leader.group().candidateIds().stream()
-                            .filter(id -> !disks.isSlow(id))
-                            .toList());
+            Transfer wanted =
+                    planBalancing(map, leaders, leader -> leader.group().candidateIds());
             balancedAtMs = wanted == null ? nowMs : balancedAtMs;
             balancingTask = wanted == null ? null : explainWait(map, wanted);
             // The traffic of pings grows with the square of the nodes, so they are sent only if a decision is near.
-            needsLinks = wanted != null || !repairTasks.isEmpty() || disks.needsProbes(reports) || mayNeedRelay(map);
+            needsLinks = wanted != null || !repairTasks.isEmpty() || mayNeedRelay(map);
             map.nodes().forEach(node -> poll(node.nodeId()));
         }
         if (pending != null) {
             checkPendingTransfer(map);
         }
-        if (pending == null) {
+        if (pending == null && !isChanging(map)) {
             startNextTransfer(map, reports.leaders(map));
         }
         nextTickMs =
@@ -147,8 +142,7 @@ public final class PlacementManager {
     }
 
     private void poll(int nodeId) {
-        ControlMessage.PlacementPoll poll =
-                new ControlMessage.PlacementPoll(nowMs, disks.slowNodeIds(), disks.needsProbes(reports));
+        ControlMessage.PlacementPoll poll = new ControlMessage.PlacementPoll(nowMs, List.of(), false);
         send(nodeId, new DetailedPoll(poll, needsLinks, backoff.attempts()));
     }
 
@@ -229,17 +223,12 @@ public final class PlacementManager {
     }
 
     private void startNextTransfer(ShardMap map, Map<Integer, Leader> leaders) {
-        Transfer transfer = planHandover(leaders, FailureDomains.isOnOneHost(map.nodes()));
-        String reason = "because its disk is slow";
-        if (transfer == null && !isChanging(map)) {
-            transfer = planBalancing(
-                    map,
-                    leaders,
-                    leader -> reports.isSettled(leader.nodeId()) ? reports.findSuccessors(leader) : List.of());
-            reason = "to balance the leaders";
-        }
+        Transfer transfer = planBalancing(
+                map,
+                leaders,
+                leader -> reports.isSettled(leader.nodeId()) ? reports.findSuccessors(leader) : List.of());
         if (transfer != null) {
-            startTransfer(map, leaders.get(transfer.groupId()), transfer, reason);
+            startTransfer(map, leaders.get(transfer.groupId()), transfer, "to balance the leaders");
         }
     }
 
@@ -258,23 +247,6 @@ public final class PlacementManager {
                 transfer.fromNodeId(),
                 new ControlMessage.LeadershipTransferRequest(
                         transfer.groupId(), leader.group().term(), transfer.toNodeId()));
-    }
-
-    /** Returns a transfer away from a slow disk, or null. The controller comes last, because this manager ends then. */
-    private @Nullable Transfer planHandover(Map<Integer, Leader> leaders, boolean isOnOneHost) {
-        // On one host the leaders stay together, because that takes the least CPU time.
-        Comparator<Integer> preference = Comparator.comparing(id ->
-                (isOnOneHost ? -1 : 1) * reports.currentReport(id).ledGroups().size());
-        Transfer transfer = null;
-        for (Leader leader : leaders.values()) {
-            int targetId = disks.isSlow(leader.nodeId())
-                    ? reports.findSuccessors(leader).stream().min(preference).orElse(0)
-                    : 0;
-            if (targetId != 0 && (transfer == null || transfer.groupId() == ShardMap.CONTROLLER)) {
-                transfer = new Transfer(leader.group().groupId(), leader.nodeId(), targetId);
-            }
-        }
-        return transfer;
     }
 
     private static @Nullable Transfer planBalancing(

@@ -142,12 +142,33 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         hello = remoteHello;
         role = server.accessPolicy().roleOf(remoteHello.token());
         decoder.completeHandshake();
+        if (remoteHello.forwardTo() != 0) {
+            forward(remoteHello, partitionFilter);
+            return;
+        }
         decoder.reserveFramesIn(remoteHello.role() == Hello.Role.PEER ? server.peerPools() : server.requestPools());
         if (remoteHello.role() == Hello.Role.PEER && server.peerEventLoop() != null) {
             moveToEventLoop(server.peerEventLoop(), () -> completeHandshake(ctx, remoteHello));
         } else {
             completeHandshake(ctx, remoteHello);
         }
+    }
+
+    private void forward(Hello remoteHello, @Nullable PartitionFilter partitionFilter) {
+        ignored = true;
+        if (remoteHello.role() != Hello.Role.CLIENT || server.forwarder() == null) {
+            FrameDecoder.sendFailureAndClose(channel, "this connection cannot be forwarded");
+            return;
+        }
+        if (faultFilter != null) {
+            // Faults such as a delay apply to frames, which this node no longer decodes.
+            partitionFilter.setRemoteNode(remoteHello.at(), false, () -> {
+                if (server.faults().hasLinkFaultsWith(remoteHello.at())) {
+                    partitionFilter.resetConnection();
+                }
+            });
+        }
+        server.forwarder().forward(channel, remoteHello);
     }
 
     private void completeHandshake(ChannelHandlerContext ctx, Hello remoteHello) {

@@ -23,8 +23,8 @@ final class OlderClients {
                     .map(fault -> withoutNewerRules(fault, version))
                     .filter(fault -> !fault.rules().isEmpty())
                     .toList());
-        } else if (response instanceof Response.StatusReply reply && version < Hello.PLACEMENT_DETAILS_VERSION) {
-            return new Response.StatusReply(withoutTasks(reply.status(), version >= Hello.PLACEMENT_VERSION));
+        } else if (response instanceof Response.StatusReply reply && version < Hello.LATENCY_VERSION) {
+            return new Response.StatusReply(adaptStatus(reply.status(), version));
         }
         return version < Hello.KEEPS_TIME ? withoutTtls(request, response) : response;
     }
@@ -36,7 +36,9 @@ final class OlderClients {
         return new FaultStatus(fault.id(), fault.description(), fault.seed(), fault.ageMs(), fault.leftMs(), rules);
     }
 
-    private static NodeStatus withoutTasks(NodeStatus status, boolean knowsPlacement) {
+    private static NodeStatus adaptStatus(NodeStatus status, int version) {
+        boolean knowsPlacement = version >= Hello.PLACEMENT_VERSION;
+        boolean knowsDetails = version >= Hello.PLACEMENT_DETAILS_VERSION;
         return new NodeStatus(
                 status.nodeId(),
                 status.name(),
@@ -49,7 +51,10 @@ final class OlderClients {
                 status.replicas(),
                 status.faults(),
                 knowsPlacement && status.hasSlowDisk(),
-                knowsPlacement ? status.pinnedGroupIds() : List.of());
+                knowsPlacement ? status.pinnedGroupIds() : List.of(),
+                knowsDetails ? status.placementTasks() : List.of(),
+                knowsDetails ? status.changingGroups() : List.of(),
+                List.of());
     }
 
     private static Response withoutTtls(Request request, Response original) {

@@ -23,6 +23,7 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
@@ -126,6 +127,7 @@ public final class Server {
     private IntConsumer peerConnectedListener = nodeId -> {};
     private IntConsumer peerReplyListener = nodeId -> {};
     private HostMonitor hostMonitor;
+    private @Nullable ConnectionForwarder forwarder;
     private @Nullable GatewayService gateway;
     private Consumer<ChannelPipeline> httpInitializer;
     private Consumer<ChannelPipeline> respInitializer;
@@ -203,6 +205,25 @@ public final class Server {
     public Server withHostMonitor(HostMonitor newHostMonitor) {
         hostMonitor = newHostMonitor;
         return this;
+    }
+
+    /** Makes the server forward connections to the peers that pass the test. It must be called before {@link #bind}. */
+    public Server withForwarding(IntPredicate isPeerConnected) {
+        forwarder = new ConnectionForwarder(self, this, shardMap, isPeerConnected);
+        return this;
+    }
+
+    /** Returns the forwarder of client connections, or null if this server forwards none. */
+    @Nullable
+    ConnectionForwarder forwarder() {
+        return forwarder;
+    }
+
+    /** Charges a connection that this node has opened for a client like an inbound one, and returns whether it fits. */
+    boolean tryAdmitOutbound(Channel channel) {
+        limiter.register(channel);
+        unauthenticatedConnections().markAuthenticated(channel);
+        return ConnectionAccount.of(channel).tryAdmit() == null;
     }
 
     /** Returns the monitor that handles requests about the host, or null if none was set. */

@@ -27,6 +27,7 @@ public enum ClusterRule {
     KEYS_CONSERVED("a shard's key count matches the keys that it stores, and these are the keys that clients see"),
     NO_LEFTOVERS("finished migrations and groups that have left leave no data behind (HAZARDS G11)"),
     CONVERGENCE("after all faults are removed, migrations finish, replicas converge and every client gets a response"),
+    LIVENESS("while a majority of each group is healthy, requests succeed at normal speed and changes finish"),
     SETTLED_PLACEMENT(
             "leaders leave slow disks and become balanced, lost replicas are replaced, and then nothing moves"),
     HARMLESS_PLACEMENT(

@@ -17,9 +17,9 @@ import kvctl.storage.common.CodeProbe;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the whole-cluster simulation for one seed, in two phases. In the first, faults and configuration changes are
- * injected while clients send requests, and no invariant may be violated. In the second, all faults are removed:
- * migrations must finish, replicas must converge, every client must get a response, and the history must be
+ * Runs the whole-cluster simulation for one seed, in three phases. In the first, faults and configuration changes are
+ * injected while clients send requests, and no invariant may be violated. In the second, only a majority of each group
+ * is healed, and must make progress; runs with transactions omit it. In the third, all faults are removed: migrations must finish, replicas must converge, every client must get a response, and the history must be
  * linearizable.
  *
  * <p>A seed fully determines the run, so a failing seed is run a second time to record its trace.
@@ -57,6 +57,7 @@ public final class ClusterSimulationRun {
     /** Null in a run in which nothing moves automatically. */
     private final @Nullable PlacementChecker placement;
 
+    private final LivenessChecker liveness;
     private final ClusterFaultInjector chaos;
     private final Set<CodeProbe> reachedBranches = EnumSet.noneOf(CodeProbe.class);
 
@@ -120,6 +121,7 @@ public final class ClusterSimulationRun {
         this.cluster = new SimKvCluster(
                 simulation, topology.withPlacement(options.size().placement()), limits, true);
         this.placement = hasPlacement ? new PlacementChecker(cluster, limits) : null;
+        this.liveness = new LivenessChecker(cluster, limits);
         cluster.withClientTimeout(swarm.patienceMs());
         this.load = new SimWorkload(cluster, swarm.load())
                 .withDirectReads(swarm.faults().areLeasesSafe())
@@ -165,6 +167,7 @@ public final class ClusterSimulationRun {
         SeedResult outcome = run.run(0);
         coverage.addRun(run.cluster.coverageTracker());
         coverage.addBranches(run.reachedBranches);
+        coverage.addSurvivedFaults(run.liveness.survivedFaults());
         if (run.placement != null) {
             run.placement.injectedFaults().forEach(coverage::addLastingFault);
         }
@@ -267,6 +270,9 @@ public final class ClusterSimulationRun {
             txnWorkload.stop();
         }
         chaos.stopAndHeal();
+        if (txnWorkload == null) {
+            liveness.run(load.clients().get(0));
+        }
         simulation.trace().addComment(simulation.nowUs(), () -> "all faults are healed");
         if (txnWorkload == null) {
             bursts.awaitExpiry(CONVERGENCE_TIMEOUT_MS);

@@ -67,7 +67,17 @@ public final class FaultCoverage {
     private final long[][] runsByPair = new long[Operation.values().length][Fault.Kind.values().length];
     private final long[] runsByBranch = new long[CodeProbe.values().length];
     private final Set<Object> lastingFaults = new HashSet<>();
+    private final Set<Object> survivedFaults = new HashSet<>();
     private long runs;
+
+    void addSurvivedFaults(Set<Object> kinds) {
+        survivedFaults.addAll(kinds);
+    }
+
+    /** Returns the kinds of faults with which a minority has stayed through a whole liveness phase. */
+    Set<Object> survivedFaults() {
+        return survivedFaults;
+    }
 
     void addLastingFault(LastingFault fault) {
         lastingFaults.add(fault.kind());

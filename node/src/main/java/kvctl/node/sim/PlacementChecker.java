@@ -36,6 +36,7 @@ final class PlacementChecker {
 
     private static final int IDLE_RECURRENCES = 2;
     private static final Pattern TRANSFER = Pattern.compile("n(\\d+) hands (\\w+) over to n(\\d+)");
+    private static final Pattern CHALLENGE = Pattern.compile("n(\\d+) asks n(\\d+) to hand (\\w+) over");
 
     /** An action whose effect has not been judged yet, with the service of its group before it. */
     private record Action(int groupId, long startUs, Service before) {}
@@ -108,7 +109,12 @@ final class PlacementChecker {
         before.groups().forEach(this::checkReplacements);
 
         injected = List.copyOf(faults.all());
+        boolean hadSlowLink = faults.hasAny(LastingFault.Kind.DELAYED_LINK, LastingFault.Kind.LOSSY_LINK);
         faults.removeAll();
+        runFor(
+                hadSlowLink
+                        ? QUIET_MS
+                        : 0); // The nodes notice the recovery only once the delayed messages have arrived.
         awaitExpectedPlacement();
         probe.stop();
         long count = actionCount;
@@ -162,17 +168,18 @@ final class PlacementChecker {
         lastDecision = message;
         cluster.simulation().trace().addComment(nowUs(), () -> message);
         Matcher transfer = TRANSFER.matcher(message);
+        Matcher challenge = CHALLENGE.matcher(message);
         if (lastMap != null && transfer.lookingAt()) {
             int leaderId = Integer.parseInt(transfer.group(1));
             int groupId = lastMap.group(transfer.group(2)).groupId();
             SimServer leader = cluster.server(leaderId);
             checkHarmless(
-                    !hasStarted
-                            || !leader.isUp()
-                            || !leader.core().isLeadershipPinned(groupId)
-                            || message.contains("slow"),
+                    !hasStarted || !leader.isUp() || !leader.core().isLeadershipPinned(groupId),
                     "a pinned leader has moved");
             onAction(groupId, leaderId, Integer.parseInt(transfer.group(3)));
+        } else if (lastMap != null && challenge.lookingAt()) {
+            int groupId = lastMap.group(challenge.group(3)).groupId();
+            onAction(groupId, Integer.parseInt(challenge.group(2)), Integer.parseInt(challenge.group(1)));
         }
     }
 

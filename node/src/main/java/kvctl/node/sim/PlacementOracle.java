@@ -84,11 +84,6 @@ record PlacementOracle(SimKvCluster cluster, LastingFaultInjector faults) {
     @Nullable
     String findProblem() {
         ShardMap map = cluster.shardMap();
-        for (ShardMap.Group group : map.groups()) {
-            if (faults.all().size() <= 1 && !canCommit(group) && hasHealthyMajority(group)) {
-                return group.name() + " has no leader";
-            }
-        }
         if (!canCommit(map.group(ShardMap.CONTROLLER))) {
             return null;
         }
@@ -98,7 +93,7 @@ record PlacementOracle(SimKvCluster cluster, LastingFaultInjector faults) {
             int leaderId = cluster.leaderId(group.groupId());
             if (slowIds != null && slowIds.contains(leaderId) && group.nodeIds().size() > 1) {
                 return group.name() + " has a slow leader";
-            } else if (slowIds != null && !core(leaderId).slowNodeIds().equals(slowIds)) {
+            } else if (slowIds != null && !findNodesReportedSlow().equals(slowIds)) {
                 return "the wrong nodes count as slow";
             } else if (mayReplace(map) && canBeRepaired(group.groupId())) {
                 return group.name() + " has not got its voters back: " + voterIds(group.groupId());
@@ -107,18 +102,25 @@ record PlacementOracle(SimKvCluster cluster, LastingFaultInjector faults) {
         return FailureDomains.isOnOneHost(map.nodes()) || areLeadersBalanced(map) ? null : "the leaders are uneven";
     }
 
-    private boolean hasHealthyMajority(ShardMap.Group group) {
-        return group.nodeIds().stream()
-                        .filter(id -> !faults.has(
-                                id, kind -> kind.silencesNodes() || kind.isOnLink() || kind == Kind.FULL_DISK))
-                        .count()
-                >= group.majority();
+    /** Returns the nodes that {@code status} would name as slow. */
+    private List<Integer> findNodesReportedSlow() {
+        return cluster.nodeIds().stream()
+                .filter(id -> !faults.isLost(id))
+                .flatMap(id -> core(id).slowNodeIds().stream())
+                .distinct()
+                .sorted()
+                .toList();
     }
 
-    /** Returns the nodes that must count as slow, or null if a second fault can hide a disk's peers or its writes. */
+    /**
+     * Returns the nodes that must count as slow, or null if a second fault can hide a disk's peers or its writes, or can
+     * leave a node with no link but a slow one.
+     */
     private @Nullable List<Integer> findSlowNodes(ShardMap map) {
         boolean isUncertain = faults.hasAny(Kind.SLOW_DISK)
-                && (faults.all().size() > 1 || map.owner(0).nodeIds().size() == 1);
+                        && (faults.all().size() > 1 || map.owner(0).nodeIds().size() == 1)
+                || faults.hasAny(Kind.LOSSY_LINK, Kind.DELAYED_LINK)
+                        && faults.all().size() > 1;
         return isUncertain
                 ? null
                 : cluster.nodeIds().stream()

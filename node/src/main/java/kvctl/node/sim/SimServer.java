@@ -20,6 +20,8 @@ import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.loop.Inbox;
 import kvctl.node.loop.IterationDriver;
 import kvctl.node.memory.MemoryBudget;
+import kvctl.node.placement.LatencyMonitor;
+import kvctl.node.placement.PlacementManager;
 import kvctl.node.topology.InitialLayout;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.HelloReply;
@@ -42,6 +44,9 @@ import org.jspecify.annotations.Nullable;
  * network and disk, and can be killed at any point of an iteration.
  */
 public final class SimServer extends SimProcess {
+
+    /** The interval between latency probes in randomized runs, whose elections are also faster than real ones. */
+    static final long MIN_LATENCY_ROUND_MS = 20;
 
     private static final long SLOW_SYNC_POLL_US = 2_000;
     private static final long WIPE_INCARNATION_STEP = 1_000_000;
@@ -127,6 +132,7 @@ public final class SimServer extends SimProcess {
     private long diskMeanUs = 300;
     private long minSyncMs;
     private long placementIntervalMs;
+    private long latencyRoundMs;
     private Consumer<String> placementLog = message -> {};
 
     SimServer(
@@ -193,6 +199,18 @@ public final class SimServer extends SimProcess {
     void enableAutomaticPlacement(long intervalMs, Consumer<String> log) {
         placementIntervalMs = intervalMs;
         placementLog = log;
+        enableLeaderChallenges(Math.max(
+                MIN_LATENCY_ROUND_MS, LatencyMonitor.ROUND_MS * intervalMs / PlacementManager.POLL_INTERVAL_MS));
+    }
+
+    /** Makes the node take over from slow leaders, unless it already does, with this interval between its probes. */
+    void enableLeaderChallenges(long roundMs) {
+        if (latencyRoundMs == 0) {
+            latencyRoundMs = roundMs;
+            if (core != null) {
+                core.setLatencyRoundMs(roundMs);
+            }
+        }
     }
 
     // --- lifecycle ---
@@ -218,6 +236,7 @@ public final class SimServer extends SimProcess {
             core = new NodeCore(topology, self.id(), limits.migration(), ports, nowMs());
             watchHistory = core.watchHistory();
             core.setPlacementIntervalMs(placementIntervalMs);
+            core.setLatencyRoundMs(latencyRoundMs);
             core.setPlacementLog(placementLog);
             driver = new IterationDriver(inbox, core, new SimulatedEnvironment());
             listener.onIterationFinished(this);
@@ -396,6 +415,27 @@ public final class SimServer extends SimProcess {
         if (!isInboxFull()) {
             enqueueInput(request);
         }
+    }
+
+    /** Runs a task that does not wait for the event loop or the disk, but does while the process is paused. */
+    void runOnNetworkThread(Runnable task) {
+        scheduleBackgroundTask(0, task);
+    }
+
+    String addressOf(int peerId) {
+        return topology.node(peerId).address();
+    }
+
+    /** Returns whether a peer runs, and the simulated network connects it to this node. */
+    boolean isNetworkIntactTo(int peerId) {
+        return connectedPeers.contains(peerId) && sender.areConnected(nodeId(), peerId);
+    }
+
+    /** Returns whether this node has a connection to a peer, which an injected cut prevents too. */
+    boolean isConnectedTo(int peerId) {
+        return isNetworkIntactTo(peerId)
+                && !faults.faultRegistry().isLinkCutTo(peerId)
+                && !faults.faultRegistry().isLinkCutFrom(peerId);
     }
 
     void addConnection(SimTransport.SimClientConnection connection) {
@@ -633,7 +673,7 @@ public final class SimServer extends SimProcess {
 
         @Override
         public boolean isConnected(int nodeId) {
-            return connectedPeers.contains(nodeId) && sender.areConnected(nodeId(), nodeId);
+            return isNetworkIntactTo(nodeId);
         }
 
         @Override

@@ -2,6 +2,7 @@ package kvctl.node.sim;
 
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -158,7 +159,8 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
 
     @Override
     public Link connect(String address, Supplier<Hello> hello, Listener listener) {
-        return new SimClientConnection(servers.apply(address), hello.get().at(), listener);
+        SimServer server = servers.apply(address);
+        return new SimClientConnection(server, hello.get(), () -> !unreachable.contains(server.nodeId()), listener);
     }
 
     @Override
@@ -172,7 +174,11 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
     final class SimClientConnection implements Link, PendingRequest.ResponseSink {
         private final SimServer server;
         private final int colocatedNodeId;
+        private final BooleanSupplier isReachable;
         private final Listener listener;
+
+        /** The server's own connection to the target, if it forwards this one. */
+        private @Nullable SimClientConnection upstream;
 
         /**
          * The simulated link that applies the node's injected faults to requests. Null until the server has accepted
@@ -190,17 +196,17 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
         /** True once an injected partition has dropped a frame of this connection. */
         private boolean droppedByPartition;
 
-        /**
-         * Opens a connection and starts the handshake.
-         *
-         * @param colocatedNodeId the node that the client is co-located with, or 0 for none
-         */
-        SimClientConnection(SimServer server, int colocatedNodeId, Listener listener) {
+        /** Opens a connection and starts the handshake. */
+        SimClientConnection(SimServer server, Hello hello, BooleanSupplier isReachable, Listener listener) {
             this.server = server;
-            this.colocatedNodeId = colocatedNodeId;
+            this.colocatedNodeId = hello.at();
+            this.isReachable = isReachable;
             this.listener = listener;
             sendToServer(() -> {
-                if (server.isUp()) {
+                if (server.isUp() && hello.forwardTo() != 0) {
+                    server.addConnection(this);
+                    server.runOnNetworkThread(() -> forward(hello));
+                } else if (server.isUp()) {
                     server.addConnection(this);
                     requestPath =
                             colocatedNodeId == 0 ? null : server.faultInjector().newClientRequestLink(colocatedNodeId);
@@ -216,11 +222,57 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
             });
         }
 
+        /** Connects to the target as {@code ConnectionForwarder} does on a real node. */
+        private void forward(Hello hello) {
+            int targetId = hello.forwardTo();
+            if (isClosed() || !server.isConnectedTo(targetId) || hasFaultsOnFirstHop()) {
+                server.removeConnection(this);
+                onServerClosed();
+                return;
+            }
+            Listener toClient = new Listener() {
+                @Override
+                public void opened(HelloReply.Accepted reply) {
+                    server.runOnNetworkThread(() -> sendToClient(() -> listener.opened(reply)));
+                }
+
+                @Override
+                public void answered(long correlationId, Response response) {
+                    server.runOnNetworkThread(() -> sendToClient(() -> listener.answered(correlationId, response)));
+                }
+
+                @Override
+                public void closed(Closed kind, String reason) {
+                    server.runOnNetworkThread(() -> {
+                        server.removeConnection(SimClientConnection.this);
+                        onServerClosed();
+                    });
+                }
+            };
+            upstream = new SimClientConnection(
+                    servers.apply(server.addressOf(targetId)),
+                    hello.withForwardTo(0).placedAt(server.nodeId()),
+                    () -> server.isNetworkIntactTo(targetId),
+                    toClient);
+        }
+
+        private boolean hasFaultsOnFirstHop() {
+            return server.faultInjector().faultRegistry().hasLinkFaultsWith(colocatedNodeId);
+        }
+
+        private void closeUpstream() {
+            if (upstream != null) {
+                upstream.close();
+            }
+        }
+
         @Override
         public boolean send(Frame.Ask frame) {
             addTraceComment(() -> TraceFormatter.format(frame.request()));
             sendToServer(() -> {
-                if (server.isUp()) {
+                if (upstream != null) {
+                    server.runOnNetworkThread(() -> upstream.send(frame));
+                } else if (server.isUp()) {
                     long deadlineMs = server.nowMs() + frame.timeLeftMs();
                     deliverViaFaultInjector(
                             requestPath,
@@ -274,6 +326,7 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
         public void close() {
             closed = true;
             server.removeConnection(this);
+            closeUpstream();
         }
 
         private void addTraceComment(Supplier<String> text) {
@@ -286,6 +339,7 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
         void onServerClosed() {
             sendToClient(() -> closeAndNotifyClient(Closed.LOST, "closed the connection"));
             broken = true;
+            closeUpstream();
         }
 
         private void closeAndNotifyClient(Closed kind, String reason) {
@@ -347,7 +401,8 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
          * that has now healed.
          */
         void onFaultsChanged() {
-            if (droppedByPartition && !isPartitioned(true) && !isPartitioned(false)) {
+            if (droppedByPartition && !isPartitioned(true) && !isPartitioned(false)
+                    || upstream != null && hasFaultsOnFirstHop()) {
                 server.removeConnection(this);
                 onServerClosed();
             }
@@ -357,7 +412,7 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
             if (dropFrameIfPartitioned(isToServer)) {
                 return false;
             }
-            if (!unreachable.contains(server.nodeId())) {
+            if (isReachable.getAsBoolean()) {
                 return true;
             }
             breakConnection();
@@ -372,7 +427,7 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
             if (broken || closed || dropFrameIfPartitioned(isToServer)) {
                 return false;
             }
-            if (unreachable.contains(server.nodeId()) || linkRandom.nextDouble() < faults.loss()) {
+            if (!isReachable.getAsBoolean() || linkRandom.nextDouble() < faults.loss()) {
                 breakConnection();
                 return false;
             }
@@ -383,6 +438,7 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
             if (!broken) {
                 broken = true;
                 server.removeConnection(this);
+                closeUpstream();
             }
             if (lossDetectionScheduled) {
                 return;

@@ -729,7 +729,7 @@ components:
     NodeStatus:
       type: object
       required: [nodeId, name, zone, pid, uptimeMs, incarnation, dataBytes, rssBytes, store, replicas, faults,
-        hasSlowDisk, pinnedGroupIds, placementTasks, changingGroups]
+        hasSlowDisk, pinnedGroupIds, placementTasks, changingGroups, slowNodes]
       properties:
         nodeId: { type: integer }
         name: { type: string }
@@ -755,6 +755,18 @@ components:
           type: array
           items: { $ref: '#/components/schemas/GroupVoters' }
           description: The present voters of the groups whose replicas are moving.
+        slowNodes:
+          type: array
+          items: { $ref: '#/components/schemas/SlowNode' }
+          description: The nodes that this node has measured to be much slower than their peers.
+    SlowNode:
+      type: object
+      required: [nodeId, cause, latencyMs, peerLatencyMs]
+      properties:
+        nodeId: { type: integer }
+        cause: { type: string, enum: [DISK, LINKS, CPU] }
+        latencyMs: { type: integer, description: 'The time of a sync for a disk, and otherwise of a slow round trip.' }
+        peerLatencyMs: { type: integer }
     GroupVoters:
       type: object
       required: [groupId, nodeIds]

@@ -1,10 +1,13 @@
 package kvctl.node.mutants;
 
+import java.util.concurrent.CompletionException;
+import kvctl.node.sim.BadNodeScenarioTest;
 import kvctl.node.sim.ClusterSimulationRun;
 import kvctl.node.sim.ClusterSize;
 import kvctl.node.sim.RuleViolationException;
 import kvctl.node.sim.SnapshotUnderLoadTest;
 import kvctl.protocol.Placement;
+import kvctl.sim.FaultyReplicaTest;
 import kvctl.sim.SeedRun;
 import kvctl.storage.xodus.ScaledCrashSimulation;
 
@@ -33,6 +36,17 @@ public final class SingleSeedRunner {
             return null;
         } catch (RuleViolationException e) {
             return e;
+        }
+    }
+
+    /** Runs the scripted scenarios with a faulty node. The number of nodes is fixed. */
+    public static Throwable faulty(long seed, int nodes) {
+        try {
+            FaultyReplicaTest.runSeed(seed);
+            BadNodeScenarioTest.readHandedOverShard(false);
+            return null;
+        } catch (AssertionError | CompletionException violation) {
+            return violation;
         }
     }
 

@@ -86,6 +86,16 @@ class PeerCodecTest {
                         List.of(new ControlMessage.LearnerProgress(2, 4, 17, MAX_LONG, 3)),
                         Map.of(2, 1)),
                 new ControlMessage.Ping(7, -5, true),
+                new ControlMessage.LatencyProbe(9, true, false),
+                new ControlMessage.LatencyProbe(10, false, true),
+                new ControlMessage.LatencyReport(
+                        9,
+                        3,
+                        true,
+                        false,
+                        List.of(0, 2),
+                        List.of(new ControlMessage.LinkLatency(2, 5, 80), ControlMessage.LinkLatency.ofSilentNode(3))),
+                new ControlMessage.SlowNodeReport(),
                 new ControlMessage.Relayed(1, 3, new ControlMessage.LeadershipTransferRequest(2, 7, 1)),
                 new ControlMessage.FreeSpaceReport(DiskSpaceTracker.Level.LITTLE));
     }
@@ -154,9 +164,11 @@ class PeerCodecTest {
         kinds.clear();
         sampleControlMessages().forEach(controlMessage -> kinds.add(controlMessage.getClass()));
         kinds.add(ControlMessage.OfPlacement.class);
+        kinds.add(ControlMessage.OfLatency.class);
         assertThat(kinds)
                 .contains(ControlMessage.class.getPermittedSubclasses())
-                .contains(ControlMessage.OfPlacement.class.getPermittedSubclasses());
+                .contains(ControlMessage.OfPlacement.class.getPermittedSubclasses())
+                .contains(ControlMessage.OfLatency.class.getPermittedSubclasses());
     }
 
     @Test

@@ -3,6 +3,7 @@ package kvctl.node.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
+import java.util.function.Function;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Fault;
@@ -12,8 +13,10 @@ import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Hello;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import kvctl.protocol.SlowNode;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a client without support for zones receives the same bytes as from a cluster that has none. */
@@ -49,6 +52,30 @@ class OlderClientsTest {
                 new Response.StatusReply(
                         new NodeStatus(1, "n1", 2, 3, 4, 5, 6, store, List.of(), List.of(), true, List.of(1))),
                 new Response.StatusReply(new NodeStatus(1, "n1", 2, 3, 4, 5, 6, store, List.of(), List.of())));
+    }
+
+    @Test
+    void statusHasNoSlowNodesButKeepsItsTasks() {
+        Function<List<SlowNode>, Response> status = slowNodes -> new Response.StatusReply(new NodeStatus(
+                1,
+                "n1",
+                2,
+                3,
+                4,
+                5,
+                6,
+                new NodeStatus.Store(true, 1, 2, 3, 4, 5),
+                List.of(),
+                List.of(),
+                true,
+                List.of(1),
+                List.of(new PlacementTask(1, "waiting", "", 7, false)),
+                List.of(),
+                slowNodes));
+        Response current = status.apply(List.of(new SlowNode(2, SlowNode.Cause.CPU, 300, 2)));
+
+        assertThat(OlderClients.adapt(new Request.GetStatus(), current, Hello.LATENCY_VERSION - 1))
+                .isEqualTo(status.apply(List.of()));
     }
 
     @Test

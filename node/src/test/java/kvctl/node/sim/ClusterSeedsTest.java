@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import kvctl.TestSet;
+import kvctl.protocol.FaultKind;
 import kvctl.protocol.Placement;
 import kvctl.sim.Fault;
 import kvctl.sim.FaultSchedule;
@@ -47,6 +48,10 @@ class ClusterSeedsTest {
         assertThat(SeedResults.formatFailures(outcomes)).isEmpty();
         if (range.count() >= SEEDS) {
             assertAllOperationsAndFaultsCovered(coverage);
+            assertThat(coverage.survivedFaults())
+                    .as("faults of a minority that a liveness phase has survived")
+                    .contains((Object[]) FaultKind.values())
+                    .contains((Object[]) FaultyMinority.Condition.values());
             assertThat(CodeProbe.values())
                     .filteredOn(branch -> coverage.countRunsThatReached(branch) == 0)
                     .as("rare branches that no seed has reached")

@@ -124,7 +124,7 @@ class PlacementScenarioTest {
         await(
                 "the recovery of an idle disk",
                 () -> cluster.server(1).core().slowNodeIds().isEmpty());
-        assertThat(log.get(0)).startsWith("n1 has a slow disk: a sync takes 20");
+        assertThat(log.get(0)).contains("n1 has a slow disk: a sync takes 20");
     }
 
     @Test
@@ -358,6 +358,9 @@ class PlacementScenarioTest {
     void slowCopyThatProgressesIsNotUndone() {
         start(REPAIRABLE + "node: {snapshot: {entries: 100}}\ngroups: {g1: [n1, n2, n3]}", 4, id -> "host: db" + id);
         pin(1, 1);
+        pin(
+                ShardMap.CONTROLLER,
+                2); // With its slow link, n1 would hand the controller over, and its count of the time.
         putKeys(300, 50_000);
         cluster.crashNode(3);
         cluster.await("a replacement", () -> cluster.shardMap().number() == 2, MINUTE_MS);

@@ -256,7 +256,7 @@ final class RollingRestart implements AutoCloseable {
         return replica != null
                 && replica.leaderId() == leaderId
                 && Role.of(replica.role()).votes()
-                && !node.status().hasSlowDisk()
+                && !node.status().isSlow()
                 && !node.status().store().isFull();
     }
 

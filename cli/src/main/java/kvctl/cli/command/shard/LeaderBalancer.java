@@ -136,7 +136,7 @@ final class LeaderBalancer {
     private static boolean canLead(ClusterView.Node node, NodeStatus.Replica leader) {
         int nodeId = node.info().nodeId();
         NodeStatus.Replica replica = node.replica(leader.groupId());
-        if (replica == null || node.status().store().isFull() || node.status().hasSlowDisk()) {
+        if (replica == null || node.status().store().isFull() || node.status().isSlow()) {
             return false;
         }
         return nodeId == leader.leaderId()

@@ -16,8 +16,8 @@ import picocli.CommandLine.Parameters;
         name = "transfer",
         header = "Make another node the leader of a group.",
         description = "%nNo data is lost; clients only wait for a moment. Only the leadership moves; to move a shard,"
-                + " use 'move'. The node remains the leader, even after 'rebalance', until it fails, restarts or has a"
-                + " slow disk.",
+                + " use 'move'. The node remains the leader, even after 'rebalance', until it fails, restarts or"
+                + " becomes slow.",
         footer = {"  Make n2 the leader of g1:", "    kvctl transfer g1 n2", "  Check who leads:", "    kvctl status"})
 public final class TransferLeadershipCommand implements Callable<Integer> {
     private final Shell shell;

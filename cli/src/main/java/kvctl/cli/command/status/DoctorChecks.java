@@ -34,6 +34,7 @@ import kvctl.protocol.FileFlaw;
 import kvctl.protocol.MemoryUsage;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
+import kvctl.protocol.SlowNode;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.text.Durations;
@@ -444,7 +445,23 @@ final class DoctorChecks {
         }
     }
 
+    private void reportSlowNodes(Diagnosis diagnosis, boolean isDiskCheck) {
+        for (int nodeId : diagnosis.slowNodeIds()) {
+            SlowNode slow = diagnosis.findSlowNode(nodeId);
+            if (isDiskCheck == (slow == null || slow.cause() == SlowNode.Cause.DISK)) {
+                addFinding(
+                        WARNING,
+                        diagnosis.map().nodeName(nodeId),
+                        describe(diagnosis).describeSlowNode(nodeId),
+                        isDiskCheck
+                                ? "Check the disk, and what else uses it."
+                                : "Check the machine's network and its load.");
+            }
+        }
+    }
+
     private void checkPeerConnections(Diagnosis diagnosis) {
+        reportSlowNodes(diagnosis, false);
         currentCheck = "links";
         // A link is also refused if one end has lost its disk or has foreign data, which has already been reported.
         List<String> reported = diagnosis.nodes().stream()
@@ -558,13 +575,7 @@ final class DoctorChecks {
                         advice);
             }
         }
-        for (int nodeId : diagnosis.slowDiskNodeIds()) {
-            addFinding(
-                    WARNING,
-                    view.map().nodeName(nodeId),
-                    describe(diagnosis).describeSlowDisk(nodeId),
-                    "Check the disk, and what else uses it.");
-        }
+        reportSlowNodes(diagnosis, true);
         if (view.upNodeCount() > 0) {
             addOkResultIfNoFindings("Each node has at least " + ByteSizeFormat.format(minFreeBytes) + " free.");
         }

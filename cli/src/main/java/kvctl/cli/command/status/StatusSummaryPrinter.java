@@ -47,7 +47,7 @@ final class StatusSummaryPrinter {
         }
         List<String> wiped = WipedNodeDetector.findWipedNodes(view, target.dir());
         text.causeFinder().allExcept(wiped).forEach(new FaultReporter(shell)::print);
-        diagnosis.slowDiskNodeIds().forEach(id -> printProblem(text.describeSlowDisk(id)));
+        diagnosis.slowNodeIds().forEach(id -> printProblem(text.describeSlowNode(id)));
         wiped.forEach(node -> printProblem(WipedNodeDetector.dataLossMessageWithHint(node)));
         if (shell.isTableOutput() && !view.map().isOfPrograms()) {
             view.groups().forEach(this::printBlockedReplicaMove);

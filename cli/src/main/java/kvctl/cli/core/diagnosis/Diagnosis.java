@@ -23,6 +23,7 @@ import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
+import kvctl.protocol.SlowNode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -319,9 +320,27 @@ public final class Diagnosis {
         return new DomainDiagnosis(this);
     }
 
-    /** Returns the nodes whose disk has stayed much slower than those of their peers. */
-    public List<Integer> slowDiskNodeIds() {
-        return nodeIds(report -> report.status() != null && report.status().hasSlowDisk());
+    /** Returns the nodes that have stayed much slower than their peers. */
+    public List<Integer> slowNodeIds() {
+        return map().nodes().stream()
+                .map(ShardMap.Node::nodeId)
+                .filter(id -> findSlowNode(id) != null || hasSlowDisk(id))
+                .toList();
+    }
+
+    private boolean hasSlowDisk(int nodeId) {
+        NodeReport report = reports.get(nodeId);
+        return report != null && report.status() != null && report.status().hasSlowDisk();
+    }
+
+    /** Returns any node's measurement of a slow node, or null. An older release reports only that its disk is slow. */
+    public @Nullable SlowNode findSlowNode(int nodeId) {
+        return reports.values().stream()
+                .filter(report -> report.status() != null)
+                .flatMap(report -> report.status().slowNodes().stream())
+                .filter(slow -> slow.nodeId() == nodeId)
+                .findFirst()
+                .orElse(null);
     }
 
     /** Returns what automatic placement is doing or waiting for, according to the controller's leader. */

@@ -12,6 +12,7 @@ import kvctl.node.health.GroupDiagnosis.State;
 import kvctl.node.health.NodeCondition;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Role;
+import kvctl.protocol.SlowNode;
 import kvctl.text.Bytes;
 import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
@@ -205,7 +206,7 @@ public final class DiagnosisText {
             sentences.add(availability());
             sentences.addAll(causes());
         }
-        diagnosis.slowDiskNodeIds().forEach(id -> sentences.add(describeSlowDisk(id)));
+        diagnosis.slowNodeIds().forEach(id -> sentences.add(describeSlowNode(id)));
         String tolerance = diagnosis.domains().survivesAnyLoss() ? null : domainTolerance();
         if (tolerance != null) {
             sentences.add(tolerance);
@@ -221,9 +222,12 @@ public final class DiagnosisText {
         return remedy == null ? sentence : sentence + " " + remedy;
     }
 
-    public String describeSlowDisk(int nodeId) {
-        return diagnosis.map().nodeName(nodeId)
-                + " has a slow disk, so it leads no group until the disk has recovered.";
+    public String describeSlowNode(int nodeId) {
+        String name = diagnosis.map().nodeName(nodeId);
+        SlowNode slow = diagnosis.findSlowNode(nodeId);
+        return slow == null
+                ? name + " has a slow disk, so it leads no group until the disk has recovered."
+                : slow.describe(name) + ". It leads no group until it has recovered.";
     }
 
     // --- the causes ---

@@ -272,7 +272,8 @@ public final class ClusterConnection implements AutoCloseable {
     public ShardMap fetchShardMapOrCached() {
         ShardMap known = map;
         try {
-            return fetchShardMap();
+            map = await(client().admin().shardMapOrLastKnownAsync(Duration.ofMillis(ClusterView.NODE_TIMEOUT_MS)));
+            return map;
         } catch (KvException e) {
             if (known == null) {
                 throw e;

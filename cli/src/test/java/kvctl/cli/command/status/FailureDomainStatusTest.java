@@ -22,6 +22,7 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.PlacementTask;
 import kvctl.protocol.ShardMap;
+import kvctl.protocol.SlowNode;
 import org.junit.jupiter.api.Test;
 
 /** Tests what {@code status}, {@code doctor} and the live views say about zones, hosts, slow disks and idle nodes. */
@@ -32,6 +33,7 @@ final class FailureDomainStatusTest {
 
     private List<String> down = List.of();
     private String slow = "";
+    private List<SlowNode> slowNodes = List.of();
     private List<PlacementTask> tasks = List.of();
 
     /** Creates a view in which each group is led by the first of its members that is up. */
@@ -59,7 +61,8 @@ final class FailureDomainStatusTest {
                     isSlow,
                     List.of(),
                     tasks,
-                    List.of());
+                    List.of(),
+                    id == 1 ? slowNodes : List.of());
             nodes.add(
                     down.contains(node.name())
                             ? new ClusterView.Node(node, null, KvClient.failure(new IOException("refused")))
@@ -203,6 +206,15 @@ final class FailureDomainStatusTest {
         assertThat(status("nodes: 3")).contains(sentence);
         assertThat(liveSummary("nodes: 3")).containsExactly(sentence);
         assertThat(status("nodes: 3", OutputFormat.JSON)).containsOnlyOnce("\"slow_disk\":true");
+    }
+
+    @Test
+    void nodeThatAPeerFindsSlowIsNamedWithTheMeasurement() {
+        slowNodes = List.of(new SlowNode(3, SlowNode.Cause.LINKS, 210, 2));
+        String sentence =
+                "n3 has slow or lossy links: a round trip often takes 210 ms, against 2 ms for its peers. It leads no group until it has recovered.";
+        assertThat(status("nodes: 3").replaceAll("\\s+", " ")).contains(sentence);
+        assertThat(liveSummary("nodes: 3")).containsExactly(sentence);
     }
 
     @Test

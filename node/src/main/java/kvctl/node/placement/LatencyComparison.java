@@ -1,0 +1,114 @@
+package kvctl.node.placement;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import kvctl.node.control.ControlMessage.LatencyReport;
+import kvctl.node.control.ControlMessage.LinkLatency;
+import kvctl.protocol.SlowNode;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Compares nodes by the latencies of their links, which include their disks and their event loops. Something counts as
+ * slow only above an absolute floor and in relation to an alternative, so nothing is slow if everything is (HAZARDS
+ * M17).
+ *
+ * @param reports the recent reports of the local node and of the peers that respond, by node id
+ */
+public record LatencyComparison(Map<Integer, LatencyReport> reports) {
+    public static final LatencyComparison EMPTY = new LatencyComparison(Map.of());
+
+    static final int MIN_SLOW_MS = 50;
+
+    /** The floor for a busy node. Its own work makes it slow, and a successor would inherit that work. */
+    private static final int MIN_SLOW_BUSY_MS = 1_000;
+
+    private static final int MIN_SLOWDOWN = 4;
+
+    private static boolean isMuchSlower(long latencyMs, long otherMs, int floorMs) {
+        return latencyMs >= floorMs && latencyMs >= MIN_SLOWDOWN * otherMs;
+    }
+
+    /** Returns the latency of a link as the observer has measured it, or else the other end, or null. */
+    private @Nullable LinkLatency findLink(int observerId, int nodeId) {
+        boolean hasObserverReported = reports.containsKey(observerId);
+        LatencyReport report = reports.get(hasObserverReported ? observerId : nodeId);
+        int farId = hasObserverReported ? nodeId : observerId;
+        return report == null
+                ? null
+                : report.links().stream()
+                        .filter(link -> link.nodeId() == farId)
+                        .findFirst()
+                        .orElse(null);
+    }
+
+    private boolean isBusy(int nodeId) {
+        return reports.containsKey(nodeId) && reports.get(nodeId).isBusy();
+    }
+
+    /** Returns whether an observer's link to a node is known to be much slower than its link to an alternative. */
+    public boolean isSlowerFor(int observerId, int nodeId, int alternativeId) {
+        LinkLatency link = findLink(observerId, nodeId);
+        LinkLatency alternative = findLink(observerId, alternativeId);
+        int floorMs = isBusy(observerId) || isBusy(nodeId) ? MIN_SLOW_BUSY_MS : MIN_SLOW_MS;
+        return link != null && alternative != null && isMuchSlower(link.lowMs(), alternative.highMs(), floorMs);
+    }
+
+    /** Returns whether a node responds, and can vote and store entries in a group. */
+    public boolean canVote(int nodeId, int groupId) {
+        return reports.containsKey(nodeId)
+                && reports.get(nodeId).votingGroupIds().contains(groupId);
+    }
+
+    /** Returns the nodes that respond, but are slow for all of their peers. */
+    public List<SlowNode> findSlowNodes() {
+        List<SlowNode> slowNodes = new ArrayList<>();
+        for (int nodeId : reports.keySet()) {
+            SlowNode slow = judge(nodeId);
+            if (slow != null) {
+                slowNodes.add(slow);
+            }
+        }
+        return slowNodes;
+    }
+
+    private @Nullable SlowNode judge(int nodeId) {
+        LatencyReport report = reports.get(nodeId);
+        List<Integer> peerIds = reports.keySet().stream()
+                .filter(id -> id != nodeId
+                        && findLink(id, nodeId) != null
+                        && !findLink(id, nodeId).isSilent())
+                .toList();
+        int latencyMs = peerIds.stream()
+                .mapToInt(id -> findLink(id, nodeId).lowMs())
+                .min()
+                .orElse(0);
+        // A fast link to a node outside this node's groups also counts.
+        boolean hasFastLink = report.links().stream()
+                .anyMatch(link -> !reports.containsKey(link.nodeId()) && link.highMs() < MIN_SLOW_MS);
+        if (latencyMs < MIN_SLOW_MS || hasFastLink) {
+            return null;
+        }
+        int peerSyncMs = peerIds.stream()
+                .map(id -> reports.get(id).syncMs())
+                .sorted()
+                .toList()
+                .get(peerIds.size() / 2);
+        if (isMuchSlower(report.syncMs(), peerSyncMs, MIN_SLOW_MS)) {
+            return new SlowNode(nodeId, SlowNode.Cause.DISK, report.syncMs(), peerSyncMs);
+        }
+        int peerLatencyMs = 0;
+        for (int peerId : peerIds) {
+            LinkLatency fastest = null;
+            for (LinkLatency link : reports.get(peerId).links()) {
+                fastest = fastest == null || link.highMs() < fastest.highMs() ? link : fastest;
+            }
+            if (!isSlowerFor(peerId, nodeId, fastest.nodeId())) {
+                return null;
+            }
+            peerLatencyMs = Math.max(peerLatencyMs, fastest.highMs());
+        }
+        return new SlowNode(
+                nodeId, report.isStarved() ? SlowNode.Cause.CPU : SlowNode.Cause.LINKS, latencyMs, peerLatencyMs);
+    }
+}

@@ -1,0 +1,333 @@
+package kvctl.node.sim;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import kvctl.client.KvClient;
+import kvctl.client.Watch;
+import kvctl.node.core.NodeCore;
+import kvctl.protocol.Change;
+import kvctl.protocol.KeyEvent;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Shards;
+import kvctl.raft.RaftStatus;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks that a healthy majority makes progress, whatever faults the other nodes have (HAZARDS M17). The phase begins
+ * with the requests and changes that the random faults have left in flight, and with a {@link FaultyMinority}. Its only
+ * oracle is what a user sees: requests that succeed in time, events that arrive, and changes that finish.
+ */
+final class LivenessChecker {
+    /** The time within which the README promises progress. */
+    private static final int LIMIT_MS = 20_000;
+
+    /** The number of consecutive rounds of requests that must succeed at normal speed. They span several elections. */
+    private static final int STEADY_ROUNDS = 20;
+
+    /** The number of those rounds in which a request may be slow. Rarer faults are too weak to move a leader. */
+    private static final int MAX_SLOW_ROUNDS = 2;
+
+    private static final int PAUSE_MS = 60;
+    private static final int CLIENT_TIMEOUT_MS = 2_000;
+
+    /** The number of steps of a flush for which a request on healthy nodes may have to wait. */
+    private static final int MAX_FLUSH_STEPS = 14;
+
+    /** A client, and the node through which it works, or 0 if it is independent of any node. */
+    private record Probe(String name, KvClient kv, int nodeId) {}
+
+    private final SimKvCluster cluster;
+    private final RandomGenerator random;
+    private final long normalUs;
+    private final List<byte[]> keysByShard = new ArrayList<>();
+    private FaultyMinority minority;
+    private String lastProblem = "";
+    private boolean hasFinished;
+
+    LivenessChecker(SimKvCluster cluster, SimLimits limits) {
+        this.cluster = cluster;
+        this.random = cluster.simulation().newRandom("liveness");
+        this.normalUs = 1000L * (ClusterRunParameters.ELECTION_TIMEOUT_MS + MAX_FLUSH_STEPS * limits.flushStepMs());
+    }
+
+    /** Returns the kinds of the faults under which the cluster has passed all checks. */
+    Set<Object> survivedFaults() {
+        return hasFinished && !minority.nodeIds().isEmpty() ? minority.kinds() : Set.of();
+    }
+
+    /**
+     * Runs the phase on a cluster whose random faults have been healed at this instant, and heals it again.
+     *
+     * @param oldClient a client that has lived through the random faults
+     */
+    void run(SimKvCluster.Client oldClient) {
+        for (SimServer server : cluster.servers()) {
+            server.disk().cancelPendingFailures();
+            server.enableLeaderChallenges(SimServer.MIN_LATENCY_ROUND_MS);
+        }
+        minority = new FaultyMinority(cluster, random, chooseFaultyNodes());
+        cluster.simulation().trace().addComment(nowUs(), minority::toString);
+        minority.start();
+        oldClient.transport().partitionFromNodes(minority.hiddenNodeIds());
+        cluster.withClientTimeout(CLIENT_TIMEOUT_MS);
+        int nodeId = pick(healthyNodeIds());
+        SimKvCluster.Client tunneled = newClientThatReachesOnly(nodeId);
+        SimKvCluster.Client gateway = cluster.newColocatedClient(nodeId);
+        List<Probe> probes = List.of(
+                new Probe("an old client", oldClient.kv(), 0),
+                new Probe("a client that reaches only n" + nodeId, tunneled.kv(), nodeId),
+                new Probe("the gateway of n" + nodeId, gateway.kv(), nodeId));
+        hasFinished = awaitNormalSpeed(probes)
+                && awaitMigrations()
+                && checkNewClientAndWatch(nodeId, tunneled.kv())
+                && moveShard(oldClient.kv())
+                && moveReplica(oldClient.kv());
+        minority.heal();
+        cluster.healLinks();
+    }
+
+    private long nowUs() {
+        return cluster.simulation().nowUs();
+    }
+
+    private <T> T pick(List<T> choices) {
+        return choices.get(random.nextInt(choices.size()));
+    }
+
+    private List<Integer> healthyNodeIds() {
+        return cluster.nodeIds().stream()
+                .filter(id -> !minority.nodeIds().contains(id))
+                .toList();
+    }
+
+    private SimKvCluster.Client newClientThatReachesOnly(int nodeId) {
+        SimKvCluster.Client client = cluster.newClient();
+        Set<Integer> others = new TreeSet<>(cluster.nodeIds());
+        others.remove(nodeId);
+        client.transport().partitionFromNodes(others);
+        return client;
+    }
+
+    // --- The premise ---
+
+    /** Chooses as many nodes as leave a majority in each group, and tries a leader first. */
+    private List<Integer> chooseFaultyNodes() {
+        List<Integer> remaining = new ArrayList<>(cluster.nodeIds());
+        List<Integer> faultyIds = new ArrayList<>();
+        int leaderId = cluster.leaderId(pick(cluster.shardMap().groups()).groupId());
+        while (!remaining.isEmpty()) {
+            Integer id = remaining.contains(leaderId) ? leaderId : pick(remaining);
+            remaining.remove(id);
+            faultyIds.add(id);
+            if (!hasHealthyMajorities(faultyIds)) {
+                faultyIds.remove(id);
+            }
+        }
+        return faultyIds;
+    }
+
+    /** Returns whether each group has a majority without these nodes, both of its present and of its desired voters. */
+    private boolean hasHealthyMajorities(List<Integer> faultyIds) {
+        for (ShardMap.Group group : cluster.shardMap().groups()) {
+            List<Integer> healthyIds = cluster.nodeIds().stream()
+                    .filter(id -> !faultyIds.contains(id) && !isRecovering(id, group.groupId()))
+                    .toList();
+            if (group.nodeIds().stream().filter(healthyIds::contains).count() < group.majority()) {
+                return false;
+            }
+            for (int id : healthyIds) {
+                RaftStatus status = findStatus(id, group.groupId());
+                if (status != null
+                        && status.members().hasVoterOnNode(id)
+                        && !status.members().isQuorum(healthyIds::contains)) {
+                    return false;
+                }
+            }
+        }
+        return true;
+    }
+
+    private boolean isRecovering(int nodeId, int groupId) {
+        SimServer server = cluster.server(nodeId);
+        return !server.isUp() || server.storage().isReplicaRecovering(groupId);
+    }
+
+    private @Nullable RaftStatus findStatus(int nodeId, int groupId) {
+        NodeCore core = cluster.server(nodeId).core();
+        return core.localGroupIds().contains(groupId) ? core.raftStatus(groupId) : null;
+    }
+
+    /**
+     * Repeats an attempt until it succeeds, and fails the run if that takes too long. Returns false if a change that was
+     * in flight has taken the healthy majority from a group, in which case nothing is promised.
+     */
+    private boolean retry(String goal, long limitMs, BooleanSupplier attempt) {
+        long deadlineUs = nowUs() + 1000 * limitMs;
+        while (!attempt.getAsBoolean()) {
+            if (!minority.nodeIds().isEmpty() && !hasHealthyMajorities(minority.nodeIds())) {
+                return false;
+            }
+            RuleViolationException.throwUnless(
+                    nowUs() < deadlineUs,
+                    ClusterRule.LIVENESS,
+                    "no %s within %d ms; %s; %s; %s",
+                    goal,
+                    limitMs,
+                    lastProblem,
+                    minority,
+                    cluster);
+            cluster.runFor(PAUSE_MS);
+        }
+        return true;
+    }
+
+    // --- What users see ---
+
+    private boolean awaitNormalSpeed(List<Probe> probes) {
+        long rampEndUs = nowUs() + 1000L * minority.rampMs();
+        List<Set<String>> slowByRound = new ArrayList<>();
+        return retry("normal speed", minority.rampMs() + LIMIT_MS + STEADY_ROUNDS * PAUSE_MS, () -> {
+            Map<String, CompletableFuture<?>> requests = new TreeMap<>();
+            for (Probe probe : probes) {
+                findKeys(probe.nodeId()).forEach((group, key) -> {
+                    requests.put(
+                            "a write to " + group + " by " + probe.name(),
+                            probe.kv().putAsync(key, key));
+                    requests.put(
+                            "a read of " + group + " by " + probe.name(),
+                            probe.kv().getAsync(key));
+                });
+            }
+            Set<String> slow = findFailures(requests, normalUs);
+            slowByRound.add(slow);
+            if (nowUs() < rampEndUs
+                    || slow.stream()
+                            .anyMatch(name -> slowByRound.stream()
+                                            .filter(round -> round.contains(name))
+                                            .count()
+                                    > MAX_SLOW_ROUNDS)) {
+                slowByRound.clear();
+            }
+            return slowByRound.size() >= STEADY_ROUNDS;
+        });
+    }
+
+    /** Returns a key for each group that has a shard and a replica on the node, or with 0 on any node, by group name. */
+    private Map<String, byte[]> findKeys(int nodeId) {
+        ShardMap map = cluster.shardMap();
+        int shards = map.shardGroups().length;
+        for (int i = 0; keysByShard.size() < shards; i++) {
+            byte[] key = SimWorkload.toLatin1Bytes("live" + i);
+            if (Shards.forKey(key, shards) == keysByShard.size()) {
+                keysByShard.add(key);
+            }
+        }
+        Map<String, byte[]> keys = new TreeMap<>();
+        for (int shard = 0; shard < shards; shard++) {
+            if (nodeId == 0 || map.owner(shard).nodeIds().contains(nodeId)) {
+                keys.put(map.owner(shard).name(), keysByShard.get(shard));
+            }
+        }
+        return keys;
+    }
+
+    /** Waits for the requests, and returns the names of those that have not succeeded in time. */
+    private Set<String> findFailures(Map<String, CompletableFuture<?>> requests, long limitUs) {
+        cluster.simulation().runUntil(() -> requests.values().stream().allMatch(CompletableFuture::isDone), limitUs);
+        Set<String> names = new TreeSet<>();
+        requests.forEach((name, request) -> {
+            String problem = request.handle((result, failure) ->
+                            failure == null ? "" : KvClient.failure(failure).getMessage())
+                    .getNow("it was too slow");
+            if (!problem.isEmpty()) {
+                lastProblem = "the last problem was " + name + ": " + problem;
+                names.add(name);
+            }
+        });
+        return names;
+    }
+
+    private boolean succeeds(String name, CompletableFuture<?> request) {
+        return findFailures(Map.of(name, request), 1000L * LIMIT_MS).isEmpty();
+    }
+
+    private boolean retryRequest(String goal, Supplier<CompletableFuture<?>> request) {
+        return retry(goal, LIMIT_MS, () -> succeeds(goal, request.get()));
+    }
+
+    private boolean checkNewClientAndWatch(int nodeId, KvClient watcher) {
+        return findKeys(nodeId).values().stream()
+                .limit(1)
+                .allMatch(key -> retryRequest("event for a write by a new client", () -> {
+                    Watch watch = watcher.watch(KeyEvent.Scope.KEY, key, null);
+                    KvClient writer = newClientThatReachesOnly(nodeId).kv();
+                    return watch.begun()
+                            .thenCompose(begun -> writer.putAsync(key, key))
+                            .thenCompose(written -> watch.nextAsync())
+                            .whenComplete((events, failure) -> watch.close());
+                }));
+    }
+
+    private boolean awaitMigrations() {
+        return retry("end of the migrations", LIMIT_MS, () -> cluster.shardMap().moves() == 0);
+    }
+
+    private boolean moveShard(KvClient client) {
+        ShardMap map = cluster.shardMap();
+        int shard = random.nextInt(map.shardGroups().length);
+        ShardMap.Group target = pick(map.dataGroups());
+        // The controller refuses a move while a replica moves, which cannot finish if its target is faulty.
+        BooleanSupplier isSettled = () -> cluster.shardMap().group(target.groupId()) == null
+                || cluster.shardMap().shardGroups()[shard] == target.groupId()
+                || isReplicaMoving();
+        return retry("move of a shard", LIMIT_MS, () -> {
+            if (!isSettled.getAsBoolean() && cluster.shardMap().moves() == 0) {
+                Change move = new Change.Move(shard, target.name());
+                succeeds("the move", client.admin().reconfigureAsync(move, 0, false));
+            }
+            return isSettled.getAsBoolean();
+        });
+    }
+
+    private boolean isReplicaMoving() {
+        int leaderId = cluster.leaderId(ShardMap.CONTROLLER);
+        return leaderId != 0
+                && !cluster.server(leaderId)
+                        .core()
+                        .controllerStateMachine()
+                        .desiredMembership()
+                        .areAllChangesComplete();
+    }
+
+    /** Replaces a faulty member of a group, unless no node is free or the cluster does that by itself. */
+    private boolean moveReplica(KvClient client) {
+        ShardMap.Group group = pick(cluster.shardMap().dataGroups());
+        List<Integer> memberIds = new ArrayList<>(group.nodeIds());
+        List<Integer> freeIds =
+                healthyNodeIds().stream().filter(id -> !memberIds.contains(id)).toList();
+        if (cluster.topology().service().replaceAfterMs() != 0
+                || freeIds.isEmpty()
+                || !memberIds.removeAll(minority.nodeIds())) {
+            return true;
+        }
+        memberIds.add(pick(freeIds));
+        memberIds.sort(null);
+        Change place = new Change.Place(List.of(new Change.Placed(group.name(), memberIds)));
+        return retry("move of a replica", LIMIT_MS, () -> {
+            ShardMap.Group current = cluster.shardMap().group(group.groupId());
+            if (current != null && !current.nodeIds().equals(memberIds)) {
+                succeeds("the change", client.admin().reconfigureAsync(place, 0, false));
+                return false;
+            }
+            return cluster.leaderId(ShardMap.CONTROLLER) != 0 && !isReplicaMoving();
+        });
+    }
+}

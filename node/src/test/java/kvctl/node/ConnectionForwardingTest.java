@@ -1,0 +1,158 @@
+package kvctl.node;
+
+import static kvctl.node.TestCluster.utf8Bytes;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.LocalDateTime;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import kvctl.client.Credentials;
+import kvctl.node.certs.CertificateGenerator;
+import kvctl.node.memory.MemoryBudget.Share;
+import kvctl.node.topology.NodeFiles;
+import kvctl.protocol.Frame;
+import kvctl.protocol.Hello;
+import kvctl.protocol.HelloReply;
+import kvctl.protocol.ProtocolException;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests the connections that n2 forwards to n1, which is the only replica of the data group. */
+@Timeout(120)
+class ConnectionForwardingTest {
+    private static final byte[] KEY = utf8Bytes("key");
+    private static final String SETTINGS = "{ election: 4s, faults: true }";
+
+    @TempDir
+    Path directory;
+
+    private @Nullable Path certs;
+
+    private TestCluster createCluster(String settings) throws IOException {
+        return new TestCluster(directory, 2, "{ g1: [n1] }", settings);
+    }
+
+    private RawClient open(TestCluster cluster, Hello hello) throws IOException {
+        RawClient client = new RawClient(cluster.node(2), certs == null ? null : new Credentials("", certs).open());
+        client.sendFrame(hello);
+        return client;
+    }
+
+    private static Hello helloTo(int targetId) {
+        return Hello.ofClient("", "test").withForwardTo(targetId);
+    }
+
+    private Frame firstReply(TestCluster cluster, Hello hello) throws IOException, ProtocolException {
+        try (RawClient client = open(cluster, hello)) {
+            return client.receiveFrame();
+        }
+    }
+
+    private RawClient connectToN1(TestCluster cluster, Hello hello) throws IOException, ProtocolException {
+        await().until(() -> firstReply(cluster, hello) instanceof HelloReply.Accepted);
+        RawClient client = open(cluster, hello);
+        assertThat(((HelloReply.Accepted) client.receiveFrame()).name()).isEqualTo("n1");
+        return client;
+    }
+
+    private static Request put(byte[] value) {
+        return new Request.Put(new Request.Tag(System.currentTimeMillis(), 1, 1, 1), KEY, value);
+    }
+
+    private static void awaitBothLeaders(TestCluster cluster) {
+        cluster.awaitLeader(0);
+        cluster.awaitLeader(1);
+    }
+
+    @Test
+    void A13_largeValuesPassWithBackpressureAndTheMemoryReturns() throws Exception {
+        byte[] value = new byte[3 << 20];
+        new Random(1).nextBytes(value);
+        try (TestCluster cluster = createCluster(SETTINGS).startAll()) {
+            awaitBothLeaders(cluster);
+            try (RawClient client = connectToN1(cluster, helloTo(1))) {
+                assertThat(client.call(put(value))).isInstanceOf(Response.Written.class);
+                List<Long> ids = List.of(
+                        client.sendRequest(new Request.Get(KEY), 60_000),
+                        client.sendRequest(new Request.Get(KEY), 60_000),
+                        client.sendRequest(new Request.Get(KEY), 60_000));
+                await().until(() ->
+                        cluster.memoryBudget(2).share(Share.READ_BUFFERS).usedBytes() > 0);
+                assertThat(cluster.memoryBudget(2).share(Share.READ_BUFFERS).usedBytes())
+                        .isLessThan(100 << 10);
+                for (long id : ids) {
+                    assertThat(((Response.Value) client.awaitResponse(id)).value())
+                            .isEqualTo(value);
+                }
+            }
+            await().until(() ->
+                    cluster.memoryBudget(2).share(Share.READ_BUFFERS).usedBytes() == 0);
+        }
+    }
+
+    @Test
+    void A13_onlyAClientIsForwardedAndOnlyToAConnectedMember() throws Exception {
+        try (TestCluster cluster = createCluster(SETTINGS).startAll()) {
+            awaitBothLeaders(cluster);
+            assertThat(firstReply(cluster, helloTo(2))).isInstanceOf(HelloReply.Refused.class);
+            assertThat(firstReply(cluster, helloTo(99))).isInstanceOf(HelloReply.Refused.class);
+            try (RawClient client = connectToN1(cluster, helloTo(1))) {
+                cluster.stop(1);
+                assertThat(client.readToEnd()).isEmpty();
+            }
+            assertThat(firstReply(cluster, helloTo(1))).isInstanceOf(HelloReply.Refused.class);
+        }
+    }
+
+    @Test
+    void A13_injectedFaultsApplyToTheSecondHop() throws Exception {
+        try (TestCluster cluster = createCluster(SETTINGS).startAll();
+                TestFaultInjector faults = new TestFaultInjector(cluster)) {
+            awaitBothLeaders(cluster);
+            try (RawClient client = connectToN1(cluster, helloTo(1))) {
+                faults.inject("f1", "clog n2>n1");
+                long id = client.sendRequest(new Request.GetMap(), 60_000);
+                assertThat(client.receivesNothing()).isTrue();
+                assertThat(firstReply(cluster, helloTo(1).placedAt(1))).isInstanceOf(HelloReply.Refused.class);
+                faults.heal("f1");
+                assertThat(client.awaitResponse(id)).isInstanceOf(Response.MapReply.class);
+            }
+        }
+    }
+
+    @Test
+    @Tag("ci")
+    void A13_targetAppliesTheClientsOwnTokenOverTls() throws Exception {
+        certs = directory.resolve("certs");
+        List<String> hosts = List.of("127.0.0.1");
+        new CertificateGenerator(certs, LocalDateTime.now().minusMinutes(5), 5)
+                .createMissingCertificates(Map.of("n1", hosts, "n2", hosts, "client", List.of()));
+        Files.writeString(certs.resolve(NodeFiles.ADMIN_TOKEN_FILE), "admin");
+        Files.writeString(certs.resolve(NodeFiles.DATA_TOKEN_FILE), "data");
+        try (TestCluster cluster = createCluster(SETTINGS + "\ntls: %s\ntokens: %s".formatted(certs, certs))
+                .withClientCredentials(new Credentials("admin", certs))
+                .startAll()) {
+            awaitBothLeaders(cluster);
+            assertThat(firstReply(cluster, helloTo(1))).isInstanceOf(HelloReply.Refused.class);
+            try (RawClient data = connectToN1(cluster, helloTo(1).withToken("data"));
+                    RawClient admin = connectToN1(cluster, helloTo(1).withToken("admin"))) {
+                assertThat(data.call(put(new byte[1 << 20]))).isInstanceOf(Response.Written.class);
+                assertThat(((Response.Value) data.call(new Request.Get(KEY))).value())
+                        .hasSize(1 << 20);
+                Request pin = new Request.TransferLeadership(1, 0);
+                assertThat(((Response.Refused) data.call(pin)).code()).isEqualTo(Response.Code.FORBIDDEN);
+                assertThat(admin.call(pin)).isInstanceOf(Response.Ok.class);
+            }
+        }
+    }
+}

@@ -1,0 +1,275 @@
+package kvctl.node.sim;
+
+import static kvctl.node.sim.SimWorkload.toLatin1Bytes;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.node.placement.PlacementManager;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Change;
+import kvctl.protocol.Fault;
+import kvctl.protocol.MigrationPhase;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.SlowNode;
+import kvctl.sim.LinkFaults;
+import kvctl.sim.Simulation;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests with the timing of real nodes that one bad node is bypassed within the promised time, and only a bad one. */
+public class BadNodeScenarioTest {
+    private static final long PROMISED_MS = 20_000;
+    private static final byte[] KEY = toLatin1Bytes("a");
+
+    private final List<String> log = new ArrayList<>();
+    private SimKvCluster cluster;
+    private KvClient admin;
+
+    /** Runs one scenario, for the mutation tests. */
+    public static void readHandedOverShard(boolean isPaused) {
+        new BadNodeScenarioTest().G13_handedOverShardIsFoundWhileItsSourceIsDown(isPaused);
+    }
+
+    private void start(String yaml) {
+        cluster = new SimKvCluster(new Simulation(1), Topology.parse("sim", yaml), false)
+                .enableFaultCommands()
+                .enableAutomaticPlacement(PlacementManager.POLL_INTERVAL_MS, log::add)
+                .startAllNodes();
+        admin = cluster.newClient().kv();
+        cluster.await(admin.putAsync(KEY, KEY), PROMISED_MS);
+    }
+
+    /** Starts three nodes, of which n1 is the pinned leader of the only data group and of the controller. */
+    private void startWithLeaderN1() {
+        start("nodes: 3\ngroups: 1");
+        for (int groupId : List.of(0, 1)) {
+            cluster.await(admin.admin().transferLeadershipAsync(groupId, 1), PROMISED_MS);
+            cluster.await("the transfer", () -> cluster.leaderId(groupId) == 1, PROMISED_MS);
+            cluster.await(admin.admin().transferLeadershipAsync(groupId, 0), PROMISED_MS);
+        }
+        cluster.runFor(PROMISED_MS);
+    }
+
+    /** Replaces the faults with rules in which {@code *} stands for each other node, and {@code -} for both ways. */
+    private void inject(String rules) {
+        List<Fault> faults = Stream.of(rules.split("; "))
+                .flatMap(rule -> rule.contains("-")
+                        ? Stream.of(rule.replace('-', '>'), rule.replaceAll("(\\S+)-(\\S+)", "$2>$1"))
+                        : Stream.of(rule))
+                .flatMap(rule -> rule.contains("*")
+                        ? Stream.of("n2", "n3").map(peer -> rule.replace("*", peer))
+                        : Stream.of(rule))
+                .map(rule -> Fault.parse(rule, name -> Integer.parseInt(name.substring(1))))
+                .toList();
+        for (SimServer server : cluster.servers()) {
+            List<Fault> own = faults.stream()
+                    .filter(fault -> fault.concerns(server.nodeId()))
+                    .toList();
+            if (!own.isEmpty()) {
+                server.faultInjector()
+                        .handleRequest(
+                                new Request.InjectFault("f", "", own, 0, server.nodeId()),
+                                response -> assertThat(response).isInstanceOf(Response.FaultsReply.class));
+            }
+        }
+    }
+
+    /** Raises a delay in steps that no timeout notices. */
+    private void creep(String format, int steps) {
+        for (int step = 1; step <= steps; step++) {
+            inject(format.replace("DELAY", 200 * step + "ms"));
+            cluster.runFor(1_000);
+        }
+    }
+
+    private void writeFor(KvClient client, long ms) {
+        for (long elapsedMs = 0; elapsedMs < ms; elapsedMs += 100) {
+            client.putAsync(KEY, KEY);
+            cluster.runFor(100);
+        }
+    }
+
+    private void assertNormalSpeed(KvClient client) {
+        for (int i = 0; i < 50; i++) {
+            cluster.await(client.putAsync(KEY, KEY), 20);
+            cluster.runFor(100);
+        }
+    }
+
+    private List<Long> terms() {
+        return IntStream.of(0, 1)
+                .mapToObj(id -> cluster.server(3).core().raftStatus(id).currentTerm())
+                .toList();
+    }
+
+    private List<SlowNode> slowNodesSeenByN2() {
+        return cluster.await(admin.admin().statusAsync(2), PROMISED_MS).slowNodes();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "delay n1-* 400ms, LINKS",
+        "delay n1>* 60ms, LINKS",
+        "drop n1-* 10%, LINKS",
+        "disk n1 slow 80ms, DISK",
+        "delay n1-n2 400ms,",
+        "cut n1-n2,",
+        "clog n2>n1,",
+        "clock n1 rate 0.01; cut *>n1,"
+    })
+    void M17_badLeaderIsReplacedAndNamed(String rules, SlowNode.Cause cause) {
+        startWithLeaderN1();
+        KvClient gateway = cluster.newColocatedClient(2).kv();
+        inject(rules);
+        writeFor(gateway, PROMISED_MS);
+
+        assertNormalSpeed(gateway);
+        assertThat(cluster.leaderId(0)).isNotEqualTo(1).isEqualTo(cluster.leaderId(1));
+        assertThat(slowNodesSeenByN2().stream().map(slow -> slow.nodeId() + " " + slow.cause()))
+                .containsExactlyElementsOf(cause == null ? List.of() : List.of("1 " + cause));
+    }
+
+    @Test
+    void M17_leaderThatCannotHandOverIsIgnored() {
+        startWithLeaderN1();
+        KvClient gateway = cluster.newColocatedClient(2).kv();
+        creep("delay n1-* DELAY", 12);
+        writeFor(gateway, PROMISED_MS - 12_000);
+
+        assertNormalSpeed(gateway);
+        assertThat(log).anyMatch(line -> line.startsWith("n2 ignores n1"));
+    }
+
+    @Test
+    void starvedLeaderIsReplacedAndNamed() {
+        startWithLeaderN1();
+        for (long elapsedMs = 0; elapsedMs < PROMISED_MS; elapsedMs += 330) {
+            cluster.server(1).pause();
+            cluster.runFor(300);
+            cluster.server(1).resume();
+            cluster.runFor(30);
+        }
+
+        assertThat(cluster.leaderId(1)).isNotEqualTo(1);
+        assertThat(slowNodesSeenByN2()).extracting(SlowNode::cause).containsExactly(SlowNode.Cause.CPU);
+        cluster.runFor(4_000);
+        assertThat(slowNodesSeenByN2()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "delay n1-* DELAY; delay n2-n3 DELAY",
+                "drop n1-* 5%; drop n2-n3 5%",
+                "disk n1 slow 100ms; disk n2 slow 100ms; disk n3 slow 100ms",
+                "delay n3-n1 DELAY; delay n3-n2 DELAY",
+                "cut n2-n3"
+            })
+    void M17_leaderStaysIfNoFollowerWouldBeBetter(String rules) {
+        startWithLeaderN1();
+        List<Long> before = terms();
+        creep(rules, 6);
+        writeFor(admin, 3 * PROMISED_MS);
+
+        assertThat(terms()).as("%s", log).isEqualTo(before);
+    }
+
+    @Test
+    void singleOutageLeavesNoVerdict() {
+        startWithLeaderN1();
+        cluster.crashNode(1);
+        cluster.runFor(PROMISED_MS);
+        cluster.startNode(1);
+        cluster.runFor(PROMISED_MS);
+
+        assertThat(log).isEmpty();
+    }
+
+    @Test
+    void A13_clientReturnsToTheDirectPathWithoutAFailedRequest() {
+        startWithLeaderN1();
+        SimKvCluster.Client client = cluster.newClient();
+        client.transport().partitionFromNodes(Set.of(1, 3));
+        cluster.await(client.kv().putAsync(KEY, KEY), 2_000);
+        assertNormalSpeed(client.kv());
+
+        client.transport().partitionFromNodes(Set.of());
+        IntStream.range(0, 3).forEach(round -> assertNormalSpeed(client.kv()));
+        cluster.server(2).pause();
+        assertNormalSpeed(client.kv());
+    }
+
+    @Test
+    void A13_distantClientIsForwardedAfterTheDirectPathHasFailed() {
+        startWithLeaderN1();
+        SimKvCluster.Client client = cluster.withClientTimeout(PROMISED_MS).newClient();
+        client.transport().setLinkFaults(new LinkFaults(250_000, 1, 0, 0, 0, 0, 0));
+        client.transport().partitionFromNodes(Set.of(1, 3));
+
+        assertThat(cluster.await(client.kv().getAsync(KEY), PROMISED_MS).value())
+                .isEqualTo(KEY);
+    }
+
+    @Test
+    void A13_colocatedClientDoesNotEscapeThroughAnotherNode() {
+        startWithLeaderN1();
+        inject("cut n2-n1; delay n2-n3 3s");
+
+        KvClient client = cluster.newColocatedClient(2).kv();
+        assertThatThrownBy(() -> cluster.await(client.getAsync(KEY), PROMISED_MS))
+                .hasCauseInstanceOf(KvException.class);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void G13_handedOverShardIsFoundWhileItsSourceIsDown(boolean isPaused) {
+        start("nodes: 2\nshards: 2\ncontroller: [n2]\ngroups: {g1: [n1], g2: [n2]}");
+        SimAdmin.reconfigure(cluster, new Change.Move(1, "g1"), PROMISED_MS);
+        SimAdmin.awaitMigrations(cluster, PROMISED_MS);
+        cluster.await(
+                admin.admin()
+                        .updateMigrationSettingsAsync(new Request.SteerMoves(false, -1, MigrationPhase.HAND_OVER, -1)),
+                PROMISED_MS);
+        SimAdmin.reconfigure(cluster, new Change.Leave(List.of("g1")), PROMISED_MS);
+        cluster.runFor(4_000);
+        if (isPaused) {
+            cluster.server(1).pause();
+        } else {
+            cluster.crashNode(1);
+        }
+
+        assertThat(cluster.shardMap().moves()).isPositive();
+        assertThat(cluster.await(cluster.newClient().kv().getAsync(KEY), PROMISED_MS)
+                        .value())
+                .isEqualTo(KEY);
+    }
+
+    @Test
+    void G13_leaderIsFoundWhileAllTargetsOfItsReplicaMoveAreDown() {
+        start("nodes: 7\ncontroller: [n7]\ngroups: {g1: [n1, n2, n3]}");
+        List.of(4, 5, 6).forEach(cluster::crashNode);
+        SimAdmin.reconfigure(
+                cluster, new Change.Place(List.of(new Change.Placed("g1", List.of(4, 5, 6)))), PROMISED_MS);
+        cluster.runFor(4_000);
+        cluster.await(admin.admin().shardMapAsync(), PROMISED_MS);
+        cluster.crashNode(cluster.leaderId(1));
+        cluster.runFor(4_000);
+
+        assertThat(cluster.await(admin.getAsync(KEY), PROMISED_MS).value()).isEqualTo(KEY);
+        for (int i = 0; i < 7; i++) {
+            assertThat(cluster.await(cluster.newClient().kv().getAsync(KEY), PROMISED_MS)
+                            .value())
+                    .isEqualTo(KEY);
+        }
+    }
+}

@@ -1,0 +1,212 @@
+package kvctl.client;
+
+import kvctl.protocol.Frame;
+import kvctl.protocol.HelloReply;
+import kvctl.protocol.Response;
+import org.jspecify.annotations.Nullable;
+
+// See HAZARDS A13.
+/**
+ * A connection to a node that another node forwards if the client cannot reach it directly. The forwarding node only
+ * copies bytes, so the layers above see one connection to the target, whichever path it takes. A forwarded connection
+ * that is in use keeps trying the direct path, and switches to it without losing a response.
+ *
+ * <p>If no path works, the listener receives the failure of the direct one. This class is confined to the transport's
+ * event loop.
+ */
+final class ForwardableLink implements Transport.Link {
+    /** Opens the connections to one node. */
+    interface Dialer {
+        Transport.Link connectDirectly(Transport.Listener listener);
+
+        /** Returns the number of nodes that could forward a connection now. */
+        int countForwarders();
+
+        /** Connects through the forwarding node with this index, which is less than {@link #countForwarders}. */
+        Transport.Link connectThrough(int index, Transport.Listener listener);
+
+        /** Returns the time that forwarding nodes have needed for a handshake, which tells how distant they are. */
+        long handshakeMs();
+
+        /** Called when the direct path has failed, and no node has forwarded the connection either. */
+        void onForwardingFailed();
+    }
+
+    private static final long DIRECT_RETRY_INTERVAL_MS = 5_000;
+    private static final long MAX_ATTEMPT_TIMEOUT_MS = 2_000;
+
+    /** A forwarded connection needs two handshakes, and gets the time of a third. */
+    private static final int HANDSHAKES_PER_ATTEMPT = 3;
+
+    private final TaskScheduler scheduler;
+    private final Dialer dialer;
+    private final Transport.Listener listener;
+    private @Nullable Path direct;
+    private @Nullable Path forwarded;
+
+    /** The path that carries new requests, or null until one has opened. */
+    private @Nullable Path current;
+
+    private TaskScheduler.@Nullable Task timer;
+    private long attemptTimeoutMs;
+    private int forwardAttempts;
+
+    /** The number of attempts to forward that are left. It is limited only once the direct path has failed. */
+    private int remainingAttempts = Integer.MAX_VALUE;
+
+    private Transport.@Nullable Closed directFailure;
+    private String directProblem = "";
+    private long nextDirectAttemptMs;
+
+    /** The time after which no response is expected on the forwarded path. */
+    private long forwardedDeadlineMs;
+
+    /** Starts to connect directly, and also through another node if that takes longer than {@code delayMs}. */
+    ForwardableLink(TaskScheduler scheduler, long delayMs, Dialer dialer, Transport.Listener listener) {
+        this.scheduler = scheduler;
+        this.dialer = dialer;
+        this.listener = listener;
+        this.attemptTimeoutMs = delayMs;
+        connectDirectly();
+        restartTimer();
+    }
+
+    private void connectDirectly() {
+        closeDirect();
+        direct = new Path();
+        direct.link = dialer.connectDirectly(direct);
+        nextDirectAttemptMs = scheduler.nowMs() + DIRECT_RETRY_INTERVAL_MS;
+    }
+
+    private void restartTimer() {
+        scheduler.cancel(timer);
+        long timeoutMs = attemptTimeoutMs + (forwarded == null ? 0 : HANDSHAKES_PER_ATTEMPT * dialer.handshakeMs());
+        timer = scheduler.schedule(scheduler.nowMs() + timeoutMs, this::onAttemptTimedOut, () -> {});
+    }
+
+    private void onAttemptTimedOut() {
+        if (forwarded != null) {
+            attemptTimeoutMs = Math.min(MAX_ATTEMPT_TIMEOUT_MS, 2 * attemptTimeoutMs);
+        }
+        tryNextForwarder();
+    }
+
+    private void tryNextForwarder() {
+        closeForwarded();
+        int count = dialer.countForwarders();
+        if (count > 0 && remainingAttempts-- > 0) {
+            forwarded = new Path();
+            forwarded.link = dialer.connectThrough(forwardAttempts++ % count, forwarded);
+        } else if (directFailure != null) {
+            if (forwardAttempts > 0) {
+                dialer.onForwardingFailed();
+            }
+            fail(directFailure, directProblem);
+            return;
+        }
+        restartTimer();
+    }
+
+    boolean isForwarded() {
+        return current != null && current.equals(forwarded);
+    }
+
+    @Override
+    public boolean send(Frame.Ask request) {
+        if (forwarded != null) {
+            long nowMs = scheduler.nowMs();
+            if (isForwarded()) {
+                forwardedDeadlineMs = Math.max(forwardedDeadlineMs, nowMs + request.timeLeftMs());
+                if (nowMs >= nextDirectAttemptMs) {
+                    connectDirectly();
+                }
+            } else if (nowMs > forwardedDeadlineMs) {
+                closeForwarded();
+            }
+        }
+        return current.link.send(request);
+    }
+
+    @Override
+    public boolean isResolving() {
+        return direct != null && direct.link.isResolving();
+    }
+
+    @Override
+    public void close() {
+        scheduler.cancel(timer);
+        closeDirect();
+        closeForwarded();
+    }
+
+    private void closeDirect() {
+        if (direct != null) {
+            direct.link.close();
+            direct = null;
+        }
+    }
+
+    private void closeForwarded() {
+        if (forwarded != null) {
+            forwarded.link.close();
+            forwarded = null;
+        }
+    }
+
+    private void fail(Transport.Closed kind, String reason) {
+        close();
+        listener.closed(kind, reason);
+    }
+
+    /** One connection, either direct or forwarded. */
+    private final class Path implements Transport.Listener {
+        private Transport.Link link;
+        private long incarnation;
+
+        @Override
+        public void opened(HelloReply.Accepted hello) {
+            incarnation = hello.incarnation();
+            if (current == null) {
+                current = this;
+                scheduler.cancel(timer);
+                if (!isForwarded()) {
+                    closeForwarded();
+                }
+                listener.opened(hello);
+            } else if (incarnation == current.incarnation) {
+                current = this;
+            } else {
+                closeDirect(); // From where the client is, the node's address leads to another process.
+            }
+        }
+
+        @Override
+        public void answered(long correlationId, Response response) {
+            listener.answered(correlationId, response);
+        }
+
+        @Override
+        public void closed(Transport.Closed kind, String reason) {
+            boolean isDirect = equals(direct);
+            direct = isDirect ? null : direct;
+            forwarded = isDirect ? forwarded : null;
+            if (current != null) {
+                if (equals(current) || !isDirect && scheduler.nowMs() <= forwardedDeadlineMs) {
+                    fail(kind, reason);
+                }
+            } else if (isDirect) {
+                onDirectAttemptFailed(kind, reason);
+            } else if (directFailure != null) {
+                tryNextForwarder();
+            }
+        }
+
+        private void onDirectAttemptFailed(Transport.Closed kind, String reason) {
+            directFailure = kind;
+            directProblem = reason;
+            // A client that does not trust the node, or is not allowed to use it, must not reach it another way.
+            remainingAttempts = kind == Transport.Closed.FORBIDDEN ? 0 : Math.min(2, dialer.countForwarders());
+            tryNextForwarder();
+        }
+    }
+}
