@@ -7,11 +7,13 @@ import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.LocalDateTime;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import kvctl.client.Credentials;
+import kvctl.client.KvClient;
 import kvctl.node.certs.CertificateGenerator;
 import kvctl.node.memory.MemoryBudget.Share;
 import kvctl.node.topology.NodeFiles;
@@ -127,6 +129,31 @@ class ConnectionForwardingTest {
                 faults.heal("f1");
                 assertThat(client.awaitResponse(id)).isInstanceOf(Response.MapReply.class);
             }
+        }
+    }
+
+    @Test
+    @Tag("ci")
+    void A13_clientAndGatewayOfACutOffNodeReachTheLeaderThroughAThirdNode() throws Exception {
+        try (TestCluster cluster = new TestCluster(directory, 3, "{ g1: [n1] }", SETTINGS).startAll();
+                TestFaultInjector faults = new TestFaultInjector(cluster);
+                KvClient client = KvClient.builder()
+                        .endpoints(List.of(cluster.node(3).address()))
+                        .at(3)
+                        .requestTimeout(Duration.ofSeconds(60))
+                        .build()) {
+            awaitBothLeaders(cluster);
+            client.append("key", "a");
+            faults.inject("f1", "cut n3>n1", "cut n1>n3");
+            client.append("key", "b");
+
+            await().untilAsserted(() -> {
+                try (RawClient http = new RawClient(cluster.node(3))) {
+                    http.sendBytes(utf8Bytes("GET /v1/kv/key?route=proxy HTTP/1.0\r\n\r\n"));
+                    assertThat(http.readToEnd()).contains(" 200 OK").endsWith("ab");
+                }
+            });
+            assertThat(faults.faultHitCount(1, "f1")).isPositive();
         }
     }
 

@@ -8,8 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Keeps HTTP connections open. On a busy machine, a test needs so long to open thousands of them that the node would
- * close the first ones as idle. The responses stay unread.
+ * Keeps HTTP connections open. On a busy machine, opening thousands of them takes longer than the idle timeout.
+ * The responses stay unread.
  */
 final class IdleHttpConnections {
     private static final Duration REFRESH_INTERVAL = Duration.ofSeconds(20);

@@ -7,7 +7,7 @@ package kvctl.protocol;
  * @param peerLatencyMs the same measurement for its peers
  */
 public record SlowNode(int nodeId, Cause cause, int latencyMs, int peerLatencyMs) {
-    /** What makes the node slow. The order of the constants is part of the wire format. */
+    /** The cause of the slowness. The order of the constants is part of the wire format. */
     public enum Cause {
         DISK,
         LINKS,

@@ -199,7 +199,7 @@ public sealed interface ControlMessage {
      * Describes a node and its links in response to a {@link LatencyProbe}.
      *
      * @param syncMs the time that the node's recent syncs have taken
-     * @param isBusy whether the node has so much work that the work itself delays its messages
+     * @param isBusy whether the node's own load is high enough to delay its messages
      * @param isStarved whether the node often wakes up much later than it intends to
      * @param votingGroupIds the groups in which the node can vote and store entries
      */

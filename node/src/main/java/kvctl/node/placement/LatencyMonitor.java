@@ -26,7 +26,7 @@ public final class LatencyMonitor {
     /** The number of rounds after which a peer that has not responded is silent instead of slow. */
     private static final int MAX_SILENT_ROUNDS = 30;
 
-    /** What the monitor needs to know of the node's groups. */
+    /** Provides the state of the node's groups. */
     public interface Groups {
         /** Returns the other nodes that share a group with this one. */
         Collection<Integer> peerIds();
@@ -186,7 +186,7 @@ public final class LatencyMonitor {
             becomeSuspicious(nowMs);
         }
         if (isSilent(peer, nowMs)) {
-            // The probes that were lost during an outage say nothing about the link now, unless outages recur.
+            // The probes that were lost during an outage do not count against the link, unless outages recur.
             if (nowMs > peer.returnedMs + 2 * LatencyWindow.SIZE * roundMs) {
                 peer.window.clear();
             }

@@ -3,7 +3,7 @@ package kvctl.node.placement;
 import java.util.ArrayDeque;
 
 /**
- * A node's measurements of itself, which explain why it responds slowly: its disk, its own work, or a lack of CPU time.
+ * A node's measurements of itself, which explain why it responds slowly: its disk, its own work, or CPU starvation.
  * Only the node's event loop thread uses this class.
  */
 public final class NodeLoad {

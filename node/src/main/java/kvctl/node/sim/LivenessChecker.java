@@ -8,7 +8,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import kvctl.client.KvClient;
 import kvctl.client.Watch;
@@ -259,21 +258,17 @@ final class LivenessChecker {
         return findFailures(Map.of(name, request), 1000L * LIMIT_MS).isEmpty();
     }
 
-    private boolean retryRequest(String goal, Supplier<CompletableFuture<?>> request) {
-        return retry(goal, LIMIT_MS, () -> succeeds(goal, request.get()));
-    }
-
     private boolean checkNewClientAndWatch(int nodeId, KvClient watcher) {
-        return findKeys(nodeId).values().stream()
-                .limit(1)
-                .allMatch(key -> retryRequest("event for a write by a new client", () -> {
-                    Watch watch = watcher.watch(KeyEvent.Scope.KEY, key, null);
-                    KvClient writer = newClientThatReachesOnly(nodeId).kv();
-                    return watch.begun()
-                            .thenCompose(begun -> writer.putAsync(key, key))
-                            .thenCompose(written -> watch.nextAsync())
-                            .whenComplete((events, failure) -> watch.close());
-                }));
+        byte[] key = findKeys(nodeId).values().stream().findFirst().orElse(null);
+        return key == null
+                || retry("event for a write by a new client", LIMIT_MS, () -> {
+                    try (Watch watch = watcher.watch(KeyEvent.Scope.KEY, key, null)) {
+                        KvClient writer = newClientThatReachesOnly(nodeId).kv();
+                        return succeeds("the watch", watch.begun())
+                                && succeeds("the write", writer.putAsync(key, key))
+                                && succeeds("the event", watch.nextAsync());
+                    }
+                });
     }
 
     private boolean awaitMigrations() {
