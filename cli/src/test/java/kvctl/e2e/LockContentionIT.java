@@ -30,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * process groups are signalled and the lock's shard migrates. Every holder keeps appending its token to one file, so the order of the lines shows an overlap without the help of a clock.
  */
 @Tag("soak")
+@Tag("alone") // Its 50 processes starve the nodes of other tests.
 final class LockContentionIT {
     private static final int CONTENDERS = 50;
     private static final Duration MIN_DURATION = Duration.ofMinutes(2);
