@@ -17,6 +17,8 @@ import org.jspecify.annotations.Nullable;
 final class ForwardableLink implements Transport.Link {
     /** Opens the connections to one node. */
     interface Dialer {
+        int nodeId();
+
         Transport.Link connectDirectly(Transport.Listener listener);
 
         /** Returns the number of nodes that could forward a connection now. */
@@ -166,7 +168,11 @@ final class ForwardableLink implements Transport.Link {
         @Override
         public void opened(HelloReply.Accepted hello) {
             incarnation = hello.incarnation();
-            if (current == null) {
+            if (equals(forwarded) && hello.nodeId() != dialer.nodeId()) {
+                // A load balancer has chosen a node of an older release, which ignores the request to forward.
+                link.close();
+                closed(Transport.Closed.LOST, "did not forward the connection");
+            } else if (current == null) {
                 current = this;
                 scheduler.cancel(timer);
                 if (!isForwarded()) {

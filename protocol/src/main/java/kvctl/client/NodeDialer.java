@@ -32,6 +32,11 @@ final class NodeDialer implements ForwardableLink.Dialer {
     }
 
     @Override
+    public int nodeId() {
+        return node.nodeId;
+    }
+
+    @Override
     public Transport.Link connectDirectly(Transport.Listener listener) {
         Handshake handshake = new Handshake(address, 0, listener);
         return transport.connect(address, handshake, handshake);

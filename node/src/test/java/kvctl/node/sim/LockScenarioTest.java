@@ -136,9 +136,9 @@ class LockScenarioTest {
         Contender holder = acquire(3_000);
         KvClient busy = holder.client().kv();
         busy.setRequestTimeout(Duration.ofMillis(TIMEOUT_MS));
-        // Reads that are pinned to an unreachable follower fill the client's queue, and fail only slowly.
+        // Reads that are pinned to a paused follower fill the client's queue, and fail only slowly.
         int follower = cluster.leaderId(1) % 3 + 1;
-        holder.client().transport().partitionFromNodes(Set.of(follower));
+        cluster.server(follower).pause();
         KvClient pinned = busy.with(Reads.STALE.from(follower));
         for (int i = 0; i < 65_536; i++) {
             pinned.getAsync("other");
