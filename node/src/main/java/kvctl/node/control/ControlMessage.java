@@ -215,7 +215,7 @@ public sealed interface ControlMessage {
     /**
      * The time that it takes to replicate an entry over a link: a round trip and the slower of the two disks.
      *
-     * @param lowMs a time that the link has exceeded often, and throughout the measurement
+     * @param lowMs a time that the link has exceeded often, both at the start and at the end of the measurement
      * @param highMs a time that it has exceeded hardly ever
      */
     record LinkLatency(int nodeId, int lowMs, int highMs) {

@@ -3,6 +3,7 @@ package kvctl.node.placement;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import kvctl.node.control.ControlMessage.LatencyReport;
 import kvctl.node.control.ControlMessage.LinkLatency;
 import kvctl.protocol.SlowNode;
@@ -14,9 +15,10 @@ import org.jspecify.annotations.Nullable;
  * M17).
  *
  * @param reports the recent reports of the local node and of the peers that respond, by node id
+ * @param slowDiskIds the nodes whose syncs have been much slower than those of the others throughout the measurement
  */
-public record LatencyComparison(Map<Integer, LatencyReport> reports) {
-    public static final LatencyComparison EMPTY = new LatencyComparison(Map.of());
+public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer> slowDiskIds) {
+    public static final LatencyComparison EMPTY = new LatencyComparison(Map.of(), Set.of());
 
     static final int MIN_SLOW_MS = 50;
 
@@ -27,6 +29,21 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports) {
 
     private static boolean isMuchSlower(long latencyMs, long otherMs, int floorMs) {
         return latencyMs >= floorMs && latencyMs >= MIN_SLOWDOWN * otherMs;
+    }
+
+    /** Returns whether a node's latest syncs are much slower than those of most other nodes. */
+    static boolean hasSlowSyncs(int nodeId, Map<Integer, LatencyReport> reports) {
+        return isMuchSlower(reports.get(nodeId).syncMs(), peerSyncMs(nodeId, reports), MIN_SLOW_MS);
+    }
+
+    /** Returns the upper median of the times that the other nodes need for a sync. */
+    private static int peerSyncMs(int nodeId, Map<Integer, LatencyReport> reports) {
+        List<Integer> times = reports.keySet().stream()
+                .filter(id -> id != nodeId)
+                .map(id -> reports.get(id).syncMs())
+                .sorted()
+                .toList();
+        return times.isEmpty() ? Integer.MAX_VALUE : times.get(times.size() / 2);
     }
 
     /** Returns the latency of a link as the observer has measured it, or else the other end, or null. */
@@ -89,13 +106,9 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports) {
         if (latencyMs < MIN_SLOW_MS || hasFastLink) {
             return null;
         }
-        int peerSyncMs = peerIds.stream()
-                .map(id -> reports.get(id).syncMs())
-                .sorted()
-                .toList()
-                .get(peerIds.size() / 2);
-        if (isMuchSlower(report.syncMs(), peerSyncMs, MIN_SLOW_MS)) {
-            return new SlowNode(nodeId, SlowNode.Cause.DISK, report.syncMs(), peerSyncMs);
+        SlowNode slowDisk = new SlowNode(nodeId, SlowNode.Cause.DISK, report.syncMs(), peerSyncMs(nodeId, reports));
+        if (slowDiskIds.contains(nodeId)) {
+            return slowDisk; // This verdict needs no third node, and holds under load too.
         }
         int peerLatencyMs = 0;
         for (int peerId : peerIds) {
@@ -108,7 +121,7 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports) {
             }
             peerLatencyMs = Math.max(peerLatencyMs, fastest.highMs());
         }
-        return new SlowNode(
-                nodeId, report.isStarved() ? SlowNode.Cause.CPU : SlowNode.Cause.LINKS, latencyMs, peerLatencyMs);
+        SlowNode.Cause cause = report.isStarved() ? SlowNode.Cause.CPU : SlowNode.Cause.LINKS;
+        return hasSlowSyncs(nodeId, reports) ? slowDisk : new SlowNode(nodeId, cause, latencyMs, peerLatencyMs);
     }
 }

@@ -4,7 +4,9 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import kvctl.node.control.ControlMessage.LatencyProbe;
 import kvctl.node.control.ControlMessage.LatencyReport;
 import kvctl.node.control.ControlMessage.LinkLatency;
@@ -60,6 +62,7 @@ public final class LatencyMonitor {
     private final Groups groups;
     private final ControlMessageSender sender;
     private final Map<Integer, Peer> peers = new TreeMap<>();
+    private final Map<Integer, Long> slowSyncsSinceMs = new TreeMap<>();
     private long round;
     private long nextRoundMs = Long.MIN_VALUE;
     private long nextUpdateMs = Long.MIN_VALUE;
@@ -128,6 +131,7 @@ public final class LatencyMonitor {
         if (!isMeasuring) {
             votingGroupIds = List.of();
             links = List.of();
+            slowSyncsSinceMs.clear();
             return LatencyComparison.EMPTY;
         }
         return compare(nowMs);
@@ -154,7 +158,19 @@ public final class LatencyMonitor {
         if (reports.values().stream().anyMatch(report -> report.syncMs() >= LatencyComparison.MIN_SLOW_MS)) {
             load.requestSync(ROUNDS_PER_UPDATE * roundMs, nowMs);
         }
-        return new LatencyComparison(reports);
+        return new LatencyComparison(reports, findSlowDisks(reports, nowMs));
+    }
+
+    /** Returns the nodes whose syncs have stayed slow. When all disks change together, they briefly seem to differ. */
+    private Set<Integer> findSlowDisks(Map<Integer, LatencyReport> reports, long nowMs) {
+        List<Integer> slowIds = reports.keySet().stream()
+                .filter(id -> LatencyComparison.hasSlowSyncs(id, reports))
+                .toList();
+        slowSyncsSinceMs.keySet().retainAll(slowIds);
+        slowIds.forEach(id -> slowSyncsSinceMs.putIfAbsent(id, nowMs));
+        return slowIds.stream()
+                .filter(id -> nowMs - slowSyncsSinceMs.get(id) >= LatencyWindow.SIZE * roundMs)
+                .collect(Collectors.toSet());
     }
 
     private boolean isSilent(Peer peer, long nowMs) {

@@ -12,8 +12,8 @@ final class LatencyWindow {
     /** The number of probes that an estimate needs. */
     static final int SIZE = 80;
 
-    /** A link is slow only if it was so in each of this many parts of the window, so that one stall does not count. */
-    private static final int PARTS = 4;
+    /** A link is slow only if it was so among this many probes at each end of the window, which one stall is not. */
+    private static final int END_SIZE = SIZE / 4;
 
     private static final int LOW_PERCENTILE = 92;
     private static final int HIGH_PERCENTILE = 97;
@@ -71,12 +71,9 @@ final class LatencyWindow {
     LinkLatency estimate(int nodeId, long nowMs) {
         int[] latencies =
                 samples.stream().mapToInt(sample -> sample.latencyMs(nowMs)).toArray();
-        int lowMs = Integer.MAX_VALUE;
-        for (int start = 0; start < SIZE; start += SIZE / PARTS) {
-            lowMs = Math.min(
-                    lowMs,
-                    Arrays.stream(latencies, start, start + SIZE / PARTS).max().orElseThrow());
-        }
+        int lowMs = Math.min(
+                Arrays.stream(latencies, 0, END_SIZE).max().orElseThrow(),
+                Arrays.stream(latencies, SIZE - END_SIZE, SIZE).max().orElseThrow());
         Arrays.sort(latencies);
         return new LinkLatency(
                 nodeId,

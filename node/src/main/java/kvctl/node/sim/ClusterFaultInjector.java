@@ -153,6 +153,14 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         new DataLeaderFaultGenerator(cluster).start(chaos, load);
     }
 
+    /**
+     * Adds the faults of the liveness phase to the schedule as one, and returns false if a replay omits them. Must be
+     * called directly after {@link #start}.
+     */
+    boolean registerFaultyMinority() {
+        return chaos.registerPermanentFault(Fault.Kind.ASKED, true, "at the end, only a majority is healed");
+    }
+
     /** Starts injecting forward clock jumps, in half of all seeds. Must be called after {@link #start}. */
     void startClockJumps() {
         RandomGenerator clocks = simulation.newRandom("jumps");

@@ -60,6 +60,7 @@ public final class ClusterSimulationRun {
     private final LivenessChecker liveness;
     private final ClusterFaultInjector chaos;
     private final Set<CodeProbe> reachedBranches = EnumSet.noneOf(CodeProbe.class);
+    private boolean hasLivenessPhase;
 
     /**
      * The parameters of one simulation run.
@@ -245,6 +246,7 @@ public final class ClusterSimulationRun {
             load.preloadKeys(swarm.filler(), swarm.fillerBytes());
         }
         chaos.start();
+        hasLivenessPhase = txnWorkload == null && chaos.registerFaultyMinority();
         if (sessions != null) {
             sessions.start();
         }
@@ -270,7 +272,7 @@ public final class ClusterSimulationRun {
             txnWorkload.stop();
         }
         chaos.stopAndHeal();
-        if (txnWorkload == null) {
+        if (hasLivenessPhase) {
             liveness.run(load.clients().get(0));
         }
         simulation.trace().addComment(simulation.nowUs(), () -> "all faults are healed");

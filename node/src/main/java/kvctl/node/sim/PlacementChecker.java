@@ -48,6 +48,7 @@ final class PlacementChecker {
     private final PlacementOracle oracle;
     private final ArrayDeque<Action> unjudged = new ArrayDeque<>();
     private final Map<Integer, Long> lastActionUsByGroup = new TreeMap<>();
+    private final Map<Integer, Long> slowSinceMs = new TreeMap<>();
     private final Set<Integer> everSilentIds = new TreeSet<>();
     private List<LastingFault> injected = List.of();
     private boolean hasStarted;
@@ -104,6 +105,8 @@ final class PlacementChecker {
         AvailabilityProbe probe = new AvailabilityProbe(cluster, faults, flushStepMs);
         if (faults.all().stream().anyMatch(fault -> fault.onset() == LastingFault.Onset.RECURRING)) {
             repeatFaultUntilIdle();
+        } else if (faults.hasAny(LastingFault.Kind.ALL_DISKS_SLOW)) {
+            runFor(3 * QUIET_MS); // A wrong verdict on a disk would take this long.
         }
         awaitExpectedPlacement();
         before.groups().forEach(this::checkReplacements);
@@ -157,6 +160,9 @@ final class PlacementChecker {
                 onReplicasPlaced();
             }
             faults.tick();
+            List<Integer> slowIds = oracle.findNodesReportedSlow();
+            slowSinceMs.keySet().retainAll(slowIds);
+            slowIds.forEach(id -> slowSinceMs.putIfAbsent(id, nowMs()));
             judgeActions();
         }
     }
@@ -176,7 +182,11 @@ final class PlacementChecker {
             checkHarmless(
                     !hasStarted || !leader.isUp() || !leader.core().isLeadershipPinned(groupId),
                     "a pinned leader has moved");
-            onAction(groupId, leaderId, Integer.parseInt(transfer.group(3)));
+            int targetId = Integer.parseInt(transfer.group(3));
+            checkHarmless(
+                    nowMs() - slowSinceMs.getOrDefault(targetId, nowMs()) < REACTION_MS,
+                    "a slow node has been given a leadership");
+            onAction(groupId, leaderId, targetId);
         } else if (lastMap != null && challenge.lookingAt()) {
             int groupId = lastMap.group(challenge.group(3)).groupId();
             onAction(groupId, Integer.parseInt(challenge.group(2)), Integer.parseInt(challenge.group(1)));

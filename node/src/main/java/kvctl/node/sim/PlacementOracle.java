@@ -103,7 +103,7 @@ record PlacementOracle(SimKvCluster cluster, LastingFaultInjector faults) {
     }
 
     /** Returns the nodes that {@code status} would name as slow. */
-    private List<Integer> findNodesReportedSlow() {
+    List<Integer> findNodesReportedSlow() {
         return cluster.nodeIds().stream()
                 .filter(id -> !faults.isLost(id))
                 .flatMap(id -> core(id).slowNodeIds().stream())

@@ -43,7 +43,7 @@ public final class SingleSeedRunner {
     public static Throwable faulty(long seed, int nodes) {
         try {
             FaultyReplicaTest.runSeed(seed);
-            BadNodeScenarioTest.readHandedOverShard(false);
+            BadNodeScenarioTest.runForMutants();
             return null;
         } catch (AssertionError | CompletionException violation) {
             return violation;

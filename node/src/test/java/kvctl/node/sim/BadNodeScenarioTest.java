@@ -35,9 +35,11 @@ public class BadNodeScenarioTest {
     private SimKvCluster cluster;
     private KvClient admin;
 
-    /** Runs one scenario, for the mutation tests. */
-    public static void readHandedOverShard(boolean isPaused) {
-        new BadNodeScenarioTest().G13_handedOverShardIsFoundWhileItsSourceIsDown(isPaused);
+    /** Runs the scenarios that the mutation tests need. */
+    public static void runForMutants() {
+        new BadNodeScenarioTest().G13_handedOverShardIsFoundWhileItsSourceIsDown(false);
+        new BadNodeScenarioTest().M14_slowNodeGetsNoLeadershipBack();
+        new BadNodeScenarioTest().M17_noDiskIsSlowWhileAllChangeTogether();
     }
 
     private void start(String yaml) {
@@ -182,6 +184,33 @@ public class BadNodeScenarioTest {
         writeFor(admin, 3 * PROMISED_MS);
 
         assertThat(terms()).as("%s", log).isEqualTo(before);
+    }
+
+    /** The only node that writes notices each change before the idle ones do. */
+    @Test
+    void M17_noDiskIsSlowWhileAllChangeTogether() {
+        start("nodes: 3\ncontroller: [n1, n2, n3]\ngroups: {g1: [n1]}");
+        for (int cycle = 0; cycle < 8; cycle++) {
+            long syncMs = cycle % 2 == 0 ? 60 : 0;
+            cluster.servers().forEach(server -> server.setMinSyncMs(syncMs));
+            writeFor(admin, 5_000);
+        }
+
+        assertThat(log).isEmpty();
+    }
+
+    @Test
+    void M14_slowNodeGetsNoLeadershipBack() {
+        start("nodes: {n1: {host: a}, n2: {host: b}, n3: {host: c}}\ngroups: 3");
+        cluster.runFor(PROMISED_MS);
+        inject("disk n1 slow 80ms");
+        writeFor(admin, PROMISED_MS);
+        log.clear();
+        writeFor(admin, 2 * PROMISED_MS);
+
+        assertThat(cluster.server(1).core().localGroupIds())
+                .noneMatch(cluster.server(1).core()::isLeader);
+        assertThat(log).noneMatch(line -> line.contains("over to n1"));
     }
 
     @Test
