@@ -188,14 +188,19 @@ class ClusterSeedsTest {
 
     @Test
     void omittedFaultIsNotInjected() {
-        ClusterSimulationRun.RunOptions options = ClusterSimulationRun.RunOptions.of(1, ClusterSize.RANDOM);
+        ClusterSimulationRun.RunOptions options = LongStream.rangeClosed(1, SEEDS)
+                .mapToObj(seed -> ClusterSimulationRun.RunOptions.of(seed, ClusterSize.RANDOM))
+                .filter(each -> ClusterSimulationRun.recordFaultSchedule(each).injectedFaults().stream()
+                        .anyMatch(row -> row.kind() == Fault.Kind.KILL))
+                .findFirst()
+                .orElseThrow();
         SeedResult withoutFaults = ClusterSimulationRun.runWithTrace(options.withOnlyFaults(List.of()), 20_000);
         assertThat(withoutFaults.violation()).isNull();
         assertThat(withoutFaults.trace())
                 .doesNotContain("fault ")
                 .doesNotContain("crash")
                 .doesNotContain("lost: ");
-        assertThat(withoutFaults.formatReport()).contains("kvctl simulate --trace --only none --seed 1");
+        assertThat(withoutFaults.formatReport()).contains("kvctl simulate --trace --only none --seed " + options.seed());
         FaultSchedule.InjectedFault kill = ClusterSimulationRun.recordFaultSchedule(options).injectedFaults().stream()
                 .filter(row -> row.kind() == Fault.Kind.KILL)
                 .findFirst()

@@ -2,8 +2,10 @@ package kvctl.cli.core.diagnosis;
 
 import java.lang.reflect.Proxy;
 import java.util.Set;
+import java.util.function.Supplier;
 import kvctl.client.Transport;
 import kvctl.protocol.Frame;
+import kvctl.protocol.Hello;
 
 /** A way in which nodes fail for only one client. */
 enum HiddenNodes {
@@ -21,12 +23,12 @@ enum HiddenNodes {
         this.reason = reason;
     }
 
-    /** Returns a transport on which the nodes at the given addresses fail in this way. */
+    /** Returns a transport on which the nodes at the given addresses fail in this way, and no node forwards. */
     Transport hide(Set<String> addresses, Transport transport) {
         return (Transport) Proxy.newProxyInstance(
                 Transport.class.getClassLoader(),
                 new Class<?>[] {Transport.class},
-                (proxy, method, args) -> method.getName().equals("connect") && addresses.contains((String) args[0])
+                (proxy, method, args) -> method.getName().equals("connect") && (addresses.contains((String) args[0]) || ((Hello) ((Supplier<?>) args[1]).get()).forwardTo() != 0)
                         ? fail(transport, (Transport.Listener) args[2])
                         : method.invoke(transport, args));
     }
