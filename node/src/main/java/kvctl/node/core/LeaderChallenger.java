@@ -112,10 +112,10 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
                 && !(message instanceof Message.TimeoutNow);
     }
 
-    /** Returns whether a follower would be worse for any other voter than this node, which leads the group. */
+    /** Returns whether a follower would be worse for any other member than this node, which leads the group. */
     boolean isWorseLeader(int followerId, Members members) {
         return leaders.isSlow(followerId)
-                || !findVotersSlowedBy(followerId, nodeId, members).isEmpty();
+                || !findMembersSlowedBy(followerId, nodeId, members).isEmpty();
     }
 
     /** Measures the links and advances the challenges if that is due. */
@@ -198,23 +198,26 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
                 new ControlMessage.LeadershipTransferRequest(status.groupId(), status.currentTerm(), nodeId));
     }
 
-    /** Returns the other voters whose link to a node is much slower than their link to an alternative. */
-    private List<Integer> findVotersSlowedBy(int slowId, int alternativeId, Members members) {
+    /**
+     * Returns the other members whose link to a node is much slower than their link to an alternative. Learners count,
+     * because a membership change waits until they have caught up.
+     */
+    private List<Integer> findMembersSlowedBy(int slowId, int alternativeId, Members members) {
         return members.nodeIds().stream()
-                .filter(id -> id != slowId && id != alternativeId && members.hasVoterOnNode(id))
+                .filter(id -> id != slowId && id != alternativeId)
                 .filter(id -> comparison.isSlowerFor(id, slowId, alternativeId))
                 .toList();
     }
 
     private boolean isBetterLeader(int leaderId, Members members) {
-        int gain = findVotersSlowedBy(leaderId, nodeId, members).size()
-                - findVotersSlowedBy(nodeId, leaderId, members).size();
+        int gain = findMembersSlowedBy(leaderId, nodeId, members).size()
+                - findMembersSlowedBy(nodeId, leaderId, members).size();
         return !leaders.isSlow(nodeId) && (gain > 0 || gain == 0 && leaders.isSlow(leaderId));
     }
 
     /** Returns whether this node belongs to a majority whose members are all closer to it than to the leader. */
     private boolean isOutvoted(int leaderId, RaftStatus status) {
-        List<Integer> allyIds = findVotersSlowedBy(leaderId, nodeId, status.members()).stream()
+        List<Integer> allyIds = findMembersSlowedBy(leaderId, nodeId, status.members()).stream()
                 .filter(id -> comparison.canVote(id, status.groupId()) && comparison.isSlowerFor(nodeId, leaderId, id))
                 .toList();
         return status.members().isQuorum(id -> id == nodeId || allyIds.contains(id));

@@ -200,7 +200,8 @@ class ClusterSeedsTest {
                 .doesNotContain("fault ")
                 .doesNotContain("crash")
                 .doesNotContain("lost: ");
-        assertThat(withoutFaults.formatReport()).contains("kvctl simulate --trace --only none --seed " + options.seed());
+        assertThat(withoutFaults.formatReport())
+                .contains("kvctl simulate --trace --only none --seed " + options.seed());
         FaultSchedule.InjectedFault kill = ClusterSimulationRun.recordFaultSchedule(options).injectedFaults().stream()
                 .filter(row -> row.kind() == Fault.Kind.KILL)
                 .findFirst()

@@ -28,7 +28,9 @@ enum HiddenNodes {
         return (Transport) Proxy.newProxyInstance(
                 Transport.class.getClassLoader(),
                 new Class<?>[] {Transport.class},
-                (proxy, method, args) -> method.getName().equals("connect") && (addresses.contains((String) args[0]) || ((Hello) ((Supplier<?>) args[1]).get()).forwardTo() != 0)
+                (proxy, method, args) -> method.getName().equals("connect")
+                                && (addresses.contains((String) args[0])
+                                        || ((Hello) ((Supplier<?>) args[1]).get()).forwardTo() != 0)
                         ? fail(transport, (Transport.Listener) args[2])
                         : method.invoke(transport, args));
     }
