@@ -461,8 +461,8 @@ final class DoctorChecks {
     }
 
     private void checkPeerConnections(Diagnosis diagnosis) {
-        reportSlowNodes(diagnosis, false);
         currentCheck = "links";
+        reportSlowNodes(diagnosis, false);
         // A link is also refused if one end has lost its disk or has foreign data, which has already been reported.
         List<String> reported = diagnosis.nodes().stream()
                 .filter(node -> node.condition() == NodeCondition.WIPED || node.condition() == NodeCondition.FOREIGN)
