@@ -49,8 +49,8 @@
          substitutes the fork number only in an argument line; as a separate system property it would be empty. -->
     <test.jvm>-Xms384m -Xmx768m -XX:+UseSerialGC -Xshare:auto --add-opens=java.base/sun.nio.ch=ALL-UNNAMED -Dio.netty.leakDetection.level=paranoid -Dlogback.statusListenerClass=ch.qos.logback.core.status.NopStatusListener -Dkvctl.fork=${surefire.forkNumber} ${test.compiler}</test.jvm>
     <!-- Use only the C1 compiler. Most tests finish too soon to benefit from C2, which would take half of their CPU
-         time. -->
-    <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
+         time. With C1 alone, the default code cache has 48 MB, which the class loaders of the mutants exhaust. -->
+    <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
   </properties>
 
   <dependencyManagement>
