@@ -358,13 +358,11 @@ class PlacementScenarioTest {
     void slowCopyThatProgressesIsNotUndone() {
         start(REPAIRABLE + "node: {snapshot: {entries: 100}}\ngroups: {g1: [n1, n2, n3]}", 4, id -> "host: db" + id);
         pin(1, 1);
-        pin(
-                ShardMap.CONTROLLER,
-                2); // With its slow link, n1 would hand the controller over, and its count of the time.
         putKeys(300, 50_000);
         cluster.crashNode(3);
         cluster.await("a replacement", () -> cluster.shardMap().number() == 2, MINUTE_MS);
-        cluster.network().setFaults(1, 4, new LinkFaults(900_000, 1, 0, 0, 0, 0, 0));
+        // Both links are slow, because otherwise n2 would take over and finish the copy.
+        List.of(1, 2).forEach(id -> cluster.network().setFaults(id, 4, new LinkFaults(900_000, 1, 0, 0, 0, 0, 0)));
 
         cluster.runFor(40_000);
 
