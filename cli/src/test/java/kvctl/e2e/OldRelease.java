@@ -30,7 +30,8 @@ final class OldRelease {
             assumeTrue(runShell(directory, archive) == 0, "the sources have no history with " + commit);
             assertThat(runShell(
                             directory,
-                            "tar -xf sources.tar && mvn -B -q -DskipTests -Dmaven.javadoc.skip package -pl cli -am"))
+                            "tar -xf sources.tar --exclude '*/src/test/*'"
+                                    + " && mvn -B -q -DskipTests -Dmaven.javadoc.skip package -pl cli -am"))
                     .as("see %s/log", directory)
                     .isZero();
         }
