@@ -9,6 +9,7 @@ import java.util.EnumSet;
 import java.util.LinkedList;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.function.IntPredicate;
 import kvctl.raft.Message.AppendEntries;
 import kvctl.raft.Message.AppendEntriesReply;
 import kvctl.raft.Ready.OutgoingMessage;
@@ -387,10 +388,12 @@ final class LeaderState {
      * Returns the highest index that all followers that {@linkplain FollowerProgress#isKeepingUp keep up} have stored.
      * Discarding later entries would force one of them to receive a snapshot.
      */
-    long lastIndexOnFollowersThatKeepUp(long nowMs) {
+    long lastIndexOnFollowersThatKeepUp(IntPredicate mayWaitFor, long nowMs) {
         long index = log.lastIndex();
         for (FollowerProgress progress : followers) {
-            if (progress.nextIndex >= log.firstIndex() && progress.isKeepingUp(log.lastIndex(), nowMs, config)) {
+            if (mayWaitFor.test(progress.nodeId)
+                    && progress.nextIndex >= log.firstIndex()
+                    && progress.isKeepingUp(log.lastIndex(), nowMs, config)) {
                 boolean isProbing = progress.mode == FollowerProgress.ReplicationMode.PROBE;
                 index = Math.min(index, isProbing ? progress.nextIndex - 1 : progress.matchIndex);
             }

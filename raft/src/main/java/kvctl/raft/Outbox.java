@@ -14,4 +14,9 @@ public interface Outbox {
     default long capacityBytes(int to) {
         return Long.MAX_VALUE;
     }
+
+    /** Returns false if a node is known to have no space for entries, so that a leader must not wait for it. */
+    default boolean canStoreEntries(int nodeId) {
+        return true;
+    }
 }

@@ -57,6 +57,9 @@ final class Raft {
      */
     private long refuseRepeatedPreVoteUntilMs;
 
+    /** The number of campaigns that a reply with a higher term has ended since this replica last knew a leader. */
+    private int interruptedCampaigns;
+
     private long lastLeaderContactMs = ReadFreshness.NEVER;
     private long skippedMs;
 
@@ -139,7 +142,14 @@ final class Raft {
         }
         boolean isSendersTerm = !(message instanceof PreVoteReply reply && reply.voteGranted());
         if (message.term() > currentTerm && isSendersTerm) {
+            boolean isRejectedCandidate =
+                    votes != null && (message instanceof PreVoteReply || message instanceof RequestVoteReply);
             becomeFollower(message.term(), nowMs);
+            if (isRejectedCandidate && ++interruptedCampaigns > 1 && canCampaign()) {
+                // By the next timeout, a faulty replica could have raised its term again (HAZARDS R23).
+                startPreVote(nowMs);
+                return;
+            }
         }
         if (message instanceof AppendEntries append) {
             handleAppendEntries(from, append, nowMs);
@@ -261,10 +271,12 @@ final class Raft {
     }
 
     private void handlePreVote(int from, PreVote preVote, long nowMs) {
+        // A candidate that skips a term has not timed out, but was interrupted by a replica with a higher term.
+        boolean isRepeated = from == lastSupportedId && preVote.term() == currentTerm + 1;
         boolean grant = preVote.term() > currentTerm
                 && eligibility.canVoteFor(from, commitIndex)
                 && !hasLiveLeader(nowMs)
-                && (from != lastSupportedId || nowMs >= refuseRepeatedPreVoteUntilMs)
+                && (!isRepeated || nowMs >= refuseRepeatedPreVoteUntilMs)
                 && log.isCandidateLogUpToDate(preVote.lastLogIndex(), preVote.lastLogTerm());
         afterSave.add(new OutgoingMessage(from, new PreVoteReply(grant ? preVote.term() : currentTerm, grant)));
     }
@@ -347,6 +359,7 @@ final class Raft {
     private void becomeLeader(long nowMs) {
         role = Role.LEADER;
         leaderId = config.nodeId();
+        interruptedCampaigns = 0;
         votes = null;
         leaderState = new LeaderState(config, log, commitIndex, currentTerm, nowMs);
         Entry noop = Entry.noop(log.lastIndex() + 1, currentTerm);
@@ -426,6 +439,7 @@ final class Raft {
             electionTimer.rerandomize();
         }
         leaderId = leader;
+        interruptedCampaigns = 0;
         refuseVotesUntilMs = nowMs + config.electionTimeoutMinMs();
         lastLeaderContactMs = nowIncludingPausesMs(nowMs);
         resetElectionTimerFor(leader, nowMs);

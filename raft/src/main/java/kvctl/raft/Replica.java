@@ -7,6 +7,7 @@ import java.util.LinkedList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.IntPredicate;
 import java.util.function.UnaryOperator;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -277,14 +278,14 @@ final class Replica {
      * receivers will still need are retained on disk with their snapshots (HAZARDS S6, S12).
      *
      * @param targetBytes the size to which the log must shrink because the node's logs use too much memory
-     * @param waitsForFollowers whether a leader keeps large entries until the followers that keep up have them
+     * @param mayWaitFor the followers for which a leader keeps large entries, as long as they keep up
      */
-    void maybeCompactLog(long targetBytes, boolean waitsForFollowers, long nowMs) {
+    void maybeCompactLog(long targetBytes, IntPredicate mayWaitFor, long nowMs) {
         long first = raft.log.firstIndex();
         long upTo = compaction.lastCompactableIndex(
                 targetBytes,
-                () -> waitsForFollowers && raft.isLeader()
-                        ? raft.leaderState().lastIndexOnFollowersThatKeepUp(nowMs)
+                () -> raft.isLeader()
+                        ? raft.leaderState().lastIndexOnFollowersThatKeepUp(mayWaitFor, nowMs)
                         : Long.MAX_VALUE);
         if (upTo >= first) {
             List<Entry> dropped = outgoingSnapshots.isEmpty() ? List.of() : raft.log.slice(first, upTo, Long.MAX_VALUE);
@@ -296,10 +297,12 @@ final class Replica {
     }
 
     /** Returns true if this replica leads and has entries that it will be able to discard without new proposals. */
-    boolean isReplicating(long nowMs) {
+    boolean isReplicating(IntPredicate mayWaitFor, long nowMs) {
         return raft.isLeader()
                 && raft.log.lastIndex()
-                        > Math.min(machine.lastApplied(), raft.leaderState().lastIndexOnFollowersThatKeepUp(nowMs));
+                        > Math.min(
+                                machine.lastApplied(),
+                                raft.leaderState().lastIndexOnFollowersThatKeepUp(mayWaitFor, nowMs));
     }
 
     /** Returns true if there is work for another iteration even without new input, apart from applying entries. */

@@ -2,6 +2,7 @@ package kvctl.raft;
 
 import java.util.Collection;
 import java.util.List;
+import java.util.function.IntPredicate;
 
 /**
  * The memory that the logs of all replicas on a node share (HAZARDS A1). Applied entries are discarded once half of it
@@ -22,6 +23,9 @@ final class SharedLogMemory {
     private final long maxBytes;
     private final Collection<Replica> replicas;
 
+    /** Tests whether a leader may keep entries for the follower on a node. */
+    private final IntPredicate mayWaitFor;
+
     /** The size of all logs. Within an iteration, it includes received entries that turn out to be duplicates. */
     private long usedBytes;
 
@@ -33,9 +37,10 @@ final class SharedLogMemory {
      * @param maxBytes the limit, which one entry may exceed
      * @param replicas a live view of the node's replicas
      */
-    SharedLogMemory(long maxBytes, Collection<Replica> replicas) {
+    SharedLogMemory(long maxBytes, Collection<Replica> replicas, IntPredicate canStoreEntries) {
         this.maxBytes = maxBytes;
         this.replicas = replicas;
+        this.mayWaitFor = maxBytes == UNLIMITED ? nodeId -> false : canStoreEntries;
     }
 
     long usedBytes() {
@@ -50,7 +55,7 @@ final class SharedLogMemory {
         long limitBytes = bytes <= MAX_SMALL_ENTRY_BYTES ? maxBytes : maxBytes - maxBytes / 8;
         return usedBytes <= limitBytes - bytes
                 || bytes <= MAX_CONTROL_COMMAND_BYTES
-                || replicas.stream().noneMatch(replica -> replica.isReplicating(nowMs));
+                || replicas.stream().noneMatch(replica -> replica.isReplicating(mayWaitFor, nowMs));
     }
 
     void onProposed(long bytes) {
@@ -96,8 +101,7 @@ final class SharedLogMemory {
         recount();
         double retainedShare = usedBytes > maxBytes / 2 ? 0.375 * maxBytes / usedBytes : 1;
         for (Replica replica : replicas) {
-            replica.maybeCompactLog(
-                    (long) (retainedShare * replica.raft.log.sizeBytes()), maxBytes != UNLIMITED, nowMs);
+            replica.maybeCompactLog((long) (retainedShare * replica.raft.log.sizeBytes()), mayWaitFor, nowMs);
         }
         recount();
     }

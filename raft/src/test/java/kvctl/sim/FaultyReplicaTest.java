@@ -12,6 +12,7 @@ public class FaultyReplicaTest {
         test.R20_candidateWithFastClockDoesNotPreventElections(seed);
         test.R21_leaderStepsDownIfItsQuorumAnswersOnlyVeryOldRounds(seed);
         test.R22_recoveringReplicaThatKeepsRestartingCausesFewElections(seed);
+        test.R23_candidateThatCrashesOnEveryWriteDoesNotPreventElections(seed);
     }
 
     private static SimCluster start(long seed) {
@@ -71,5 +72,26 @@ public class FaultyReplicaTest {
         }
 
         assertThat(depositions).isBetween(1, 15);
+    }
+
+    /** Each of its failed writes may store a new term. Its rejections arrive before or after the pre-vote has been won. */
+    @ForEachSeed
+    void R23_candidateThatCrashesOnEveryWriteDoesNotPreventElections(long seed) {
+        for (int delayMs = 0; delayMs <= 2; delayMs++) {
+            SimCluster cluster = start(seed);
+            int faulty = cluster.leader();
+            delayLinksOf(cluster, faulty, delayMs);
+            Runnable restart = () -> {
+                cluster.start(faulty);
+                cluster.node(faulty).setClock(10, cluster.node(faulty).nowMs());
+                cluster.node(faulty).disk().failNthWrite(1);
+            };
+            cluster.setDiskFailureHandler(node -> cluster.simulation().schedule(0, restart));
+            cluster.crash(faulty);
+            restart.run();
+            cluster.runFor(5 * TIMEOUT_MS);
+
+            assertThat(cluster.leader()).as("%s", cluster).isNotIn(0, faulty);
+        }
     }
 }

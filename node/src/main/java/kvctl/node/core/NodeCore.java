@@ -215,6 +215,11 @@ public final class NodeCore {
         public long capacityBytes(int to) {
             return transport.capacityBytes(to);
         }
+
+        @Override
+        public boolean canStoreEntries(int peerId) {
+            return watermarks.freeSpaceLevelOf(peerId) != DiskSpaceTracker.Level.NONE;
+        }
     }
 
     /**

@@ -116,8 +116,7 @@ public final class LatencyMonitor {
     private LatencyComparison update(long nowMs) {
         Collection<Integer> leaderIds = groups.leaderIds();
         for (int id : leaderIds) {
-            if (id == 0
-                    || peers.containsKey(id) && peers.get(id).window.latestMs(nowMs) >= LatencyComparison.MIN_SLOW_MS) {
+            if (id == 0 || peers.containsKey(id) && isLate(peers.get(id), nowMs)) {
                 becomeSuspicious(nowMs);
             }
         }
@@ -171,6 +170,10 @@ public final class LatencyMonitor {
         return slowIds.stream()
                 .filter(id -> nowMs - slowSyncsSinceMs.get(id) >= LatencyWindow.SIZE * roundMs)
                 .collect(Collectors.toSet());
+    }
+
+    private boolean isLate(Peer peer, long nowMs) {
+        return isSilent(peer, nowMs) || peer.window.latestMs(nowMs) >= LatencyComparison.MIN_SLOW_MS;
     }
 
     private boolean isSilent(Peer peer, long nowMs) {

@@ -207,16 +207,19 @@ final class LivenessChecker {
             }
             Set<String> slow = findFailures(requests, normalUs);
             slowByRound.add(slow);
-            if (nowUs() < rampEndUs
-                    || slow.stream()
-                            .anyMatch(name -> slowByRound.stream()
-                                            .filter(round -> round.contains(name))
-                                            .count()
-                                    > MAX_SLOW_ROUNDS)) {
-                slowByRound.clear();
+            while (!slowByRound.isEmpty() && (nowUs() < rampEndUs || isAnyTooOftenSlow(slow, slowByRound))) {
+                slowByRound.remove(0);
             }
             return slowByRound.size() >= STEADY_ROUNDS;
         });
+    }
+
+    private static boolean isAnyTooOftenSlow(Set<String> names, List<Set<String>> slowByRound) {
+        return names.stream()
+                .anyMatch(name -> slowByRound.stream()
+                                .filter(round -> round.contains(name))
+                                .count()
+                        > MAX_SLOW_ROUNDS);
     }
 
     /** Returns a key for each group that has a shard and a replica on the node, or with 0 on any node, by group name. */

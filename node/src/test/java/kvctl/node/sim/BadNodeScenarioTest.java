@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.client.KvClient;
@@ -39,6 +40,7 @@ public class BadNodeScenarioTest {
     public static void runForMutants() {
         new BadNodeScenarioTest().G13_handedOverShardIsFoundWhileItsSourceIsDown(false);
         new BadNodeScenarioTest().M14_slowNodeGetsNoLeadershipBack();
+        new BadNodeScenarioTest().D12_leaderWithFullLogsDoesNotWaitForAFollowerWithAFullDisk();
         new BadNodeScenarioTest().M17_noDiskIsSlowWhileAllChangeTogether();
     }
 
@@ -211,6 +213,21 @@ public class BadNodeScenarioTest {
         assertThat(cluster.server(1).core().localGroupIds())
                 .noneMatch(cluster.server(1).core()::isLeader);
         assertThat(log).noneMatch(line -> line.contains("over to n1"));
+    }
+
+    @Test
+    void D12_leaderWithFullLogsDoesNotWaitForAFollowerWithAFullDisk() {
+        SimLimits usual = SimLimits.production(SimLimits.DEFAULT_MIGRATION);
+        startWithLeaderN1();
+        inject("disk n3 full");
+        byte[] value = new byte[100_000];
+        for (long bytes = 0; bytes < 2 * usual.core().fullLogBytes(); bytes += value.length) {
+            CompletableFuture<?> put = admin.putAsync(KEY, value);
+            cluster.runUntil(put::isDone, 500);
+            assertThat(put).isCompleted();
+        }
+
+        assertNormalSpeed(admin);
     }
 
     @Test
