@@ -341,6 +341,10 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         } else if (groupId != Call.NO_GROUP && !result.isStale() && !call.allowsAnyReplica()) {
             connections.updateCachedLeader(groupId, attempt.node.nodeId);
             connections.confirmCluster();
+            if (call.shardId >= 0 && groupId != attempt.groupId && !call.pendingAttempts.isEmpty()) {
+                // The shard has moved. With this map, the next call would wait for the same slow node again.
+                metadata.refreshShardMap(transport.nowMs());
+            }
         }
         finish(call, result, null);
     }

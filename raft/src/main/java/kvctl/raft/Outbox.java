@@ -15,8 +15,8 @@ public interface Outbox {
         return Long.MAX_VALUE;
     }
 
-    /** Returns false if a node is known to have no space for entries, so that a leader must not wait for it. */
-    default boolean canStoreEntries(int nodeId) {
+    /** Returns false if a node is known to be full or slow, so that a leader must not hold writes back for it. */
+    default boolean isWorthWaitingFor(int nodeId) {
         return true;
     }
 }

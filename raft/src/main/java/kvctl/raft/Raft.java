@@ -135,6 +135,14 @@ final class Raft {
             // Do not depose a live leader, and do not adopt the candidate's term either (thesis §4.2.3, HAZARDS R10).
             return;
         }
+        boolean isVoteReply = message instanceof PreVoteReply || message instanceof RequestVoteReply;
+        boolean isLateReply = isVoteReply
+                ? votes == null
+                : role != Role.LEADER && message instanceof AppendEntriesReply late && !late.countsInQuorum();
+        if (isLateReply && hasLiveLeader(nowMs)) {
+            // The term of a recovering replica would depose the leader, and bypass the backoff below (HAZARDS R22).
+            return;
+        }
         if (role == Role.LEADER
                 && message instanceof AppendEntriesReply reply
                 && recoveryBackoff.shouldDrop(from, reply, currentTerm, nowMs)) {
@@ -142,8 +150,7 @@ final class Raft {
         }
         boolean isSendersTerm = !(message instanceof PreVoteReply reply && reply.voteGranted());
         if (message.term() > currentTerm && isSendersTerm) {
-            boolean isRejectedCandidate =
-                    votes != null && (message instanceof PreVoteReply || message instanceof RequestVoteReply);
+            boolean isRejectedCandidate = votes != null && isVoteReply;
             becomeFollower(message.term(), nowMs);
             if (isRejectedCandidate && ++interruptedCampaigns > 1 && canCampaign()) {
                 // By the next timeout, a faulty replica could have raised its term again (HAZARDS R23).

@@ -2,7 +2,7 @@ package kvctl.raft;
 
 /**
  * Limits how often a leader steps down for a recovering replica. Such a replica starts a new term whenever it restarts
- * (HAZARDS D4), so one that keeps crashing would otherwise depose every leader (R22). The wait doubles each time until
+ * (HAZARDS D4), so one that keeps crashing would otherwise depose every leader (R22). The wait quadruples each time until
  * the replica has recovered.
  */
 final class RecoveryBackoff {
@@ -28,7 +28,7 @@ final class RecoveryBackoff {
             return true;
         }
         recoveringId = from;
-        doublings = isRepeated ? Math.min(MAX_DOUBLINGS, doublings + 1) : 0;
+        doublings = isRepeated ? Math.min(MAX_DOUBLINGS, doublings + 2) : 0;
         nextStepDownMs = nowMs + (firstWaitMs << doublings);
         return false;
     }

@@ -37,10 +37,10 @@ final class SharedLogMemory {
      * @param maxBytes the limit, which one entry may exceed
      * @param replicas a live view of the node's replicas
      */
-    SharedLogMemory(long maxBytes, Collection<Replica> replicas, IntPredicate canStoreEntries) {
+    SharedLogMemory(long maxBytes, Collection<Replica> replicas, IntPredicate isWorthWaitingFor) {
         this.maxBytes = maxBytes;
         this.replicas = replicas;
-        this.mayWaitFor = maxBytes == UNLIMITED ? nodeId -> false : canStoreEntries;
+        this.mayWaitFor = maxBytes == UNLIMITED ? nodeId -> false : isWorthWaitingFor;
     }
 
     long usedBytes() {

@@ -22,6 +22,8 @@ import org.junit.jupiter.api.Test;
  * C10, R14). It also covers leader-acknowledged writes.
  */
 class LeaseTest {
+    private static final Message REJECTION_IN_LATER_TERM = new AppendEntriesReply(7, false, 0, 0, 0, 0, true, 0);
+
     /** The lease duration: the 300 ms election timeout minus 10% for clock drift and 2 ms for rounding. */
     private static final long LEASE_MS = 268;
 
@@ -109,7 +111,7 @@ class LeaseTest {
         }
         assertThat(harness.propose("x").failure).as("the transfer was aborted").isNull();
         assertThat(harness.tryLeaseRead()).isFalse();
-        harness.receive(3, new PreVoteReply(7, false));
+        harness.receive(3, REJECTION_IN_LATER_TERM);
         harness.electAsLeader();
         harness.receiveFollowerAck(2, harness.status().lastLogIndex());
         assertThat(harness.tryLeaseRead()).as("in another term").isTrue();
@@ -131,7 +133,7 @@ class LeaseTest {
     @Test
     void C3_leaseIsLostOnTermChange() {
         RaftHarness harness = startLeader();
-        harness.receive(3, new PreVoteReply(7, false));
+        harness.receive(3, REJECTION_IN_LATER_TERM);
         assertThat(harness.tryLeaseRead()).isFalse();
     }
 
@@ -280,7 +282,7 @@ class LeaseTest {
         RaftHarness harness = startLeader();
         harness.startInputBatch();
         RecordingCallback accepted = harness.proposeWithLeaderOnlyAck("x");
-        harness.endInputBatch().receive(3, new PreVoteReply(7, false));
+        harness.endInputBatch().receive(3, REJECTION_IN_LATER_TERM);
         assertThat(accepted.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
         assertThat(harness.proposeWithLeaderOnlyAck("y").failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
         RaftHarness stopping = startLeader();

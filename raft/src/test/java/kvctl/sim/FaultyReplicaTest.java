@@ -12,6 +12,7 @@ public class FaultyReplicaTest {
         test.R20_candidateWithFastClockDoesNotPreventElections(seed);
         test.R21_leaderStepsDownIfItsQuorumAnswersOnlyVeryOldRounds(seed);
         test.R22_recoveringReplicaThatKeepsRestartingCausesFewElections(seed);
+        test.R22_distantRecoveringReplicaThatKeepsRestartingCausesFewElections(seed);
         test.R23_candidateThatCrashesOnEveryWriteDoesNotPreventElections(seed);
     }
 
@@ -93,5 +94,24 @@ public class FaultyReplicaTest {
 
             assertThat(cluster.leader()).as("%s", cluster).isNotIn(0, faulty);
         }
+    }
+
+    /** The replica's answer to the election arrives when the winner already leads, and has a higher term by then. */
+    @ForEachSeed
+    void R22_distantRecoveringReplicaThatKeepsRestartingCausesFewElections(long seed) {
+        SimCluster cluster = start(seed);
+        int faulty = cluster.leader() % 3 + 1;
+        delayLinksOf(cluster, faulty, 300);
+        cluster.crash(faulty, SimDisk.CrashOutcome.ROLLED_BACK);
+        int depositions = 0;
+        for (int cycle = 0; cycle < 600; cycle++) {
+            int leader = cluster.leader();
+            cluster.start(faulty);
+            cluster.runFor(100);
+            cluster.crash(faulty);
+            depositions += leader == 0 || cluster.leader() == leader ? 0 : 1;
+        }
+
+        assertThat(depositions).isBetween(1, 15);
     }
 }

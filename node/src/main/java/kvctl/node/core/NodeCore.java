@@ -217,8 +217,8 @@ public final class NodeCore {
         }
 
         @Override
-        public boolean canStoreEntries(int peerId) {
-            return watermarks.freeSpaceLevelOf(peerId) != DiskSpaceTracker.Level.NONE;
+        public boolean isWorthWaitingFor(int peerId) {
+            return watermarks.freeSpaceLevelOf(peerId) != DiskSpaceTracker.Level.NONE && !leaders.isSlow(peerId);
         }
     }
 

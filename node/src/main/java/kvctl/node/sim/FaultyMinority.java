@@ -157,6 +157,12 @@ final class FaultyMinority {
         return ids;
     }
 
+    /** Returns whether a link loses messages, but on average less than a tenth of them. */
+    boolean hasWeakDrop() {
+        int minChance = Fault.CERTAIN / (kinds.contains(Condition.FLAPPING) ? 5 : 10);
+        return rulesAt(1).stream().anyMatch(rule -> rule instanceof Fault.Drop drop && drop.chance() < minChance);
+    }
+
     /** Returns the time that the faults need to reach their full strength. */
     int rampMs() {
         return kinds.contains(Condition.CREEPING) ? CREEPING_STEPS * STEP_MS : 0;

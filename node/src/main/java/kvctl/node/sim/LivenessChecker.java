@@ -84,7 +84,8 @@ final class LivenessChecker {
                 new Probe("an old client", oldClient.kv(), 0),
                 new Probe("a client that reaches only n" + nodeId, tunneled.kv(), nodeId),
                 new Probe("the gateway of n" + nodeId, gateway.kv(), nodeId));
-        hasFinished = awaitNormalSpeed(probes)
+        // An injected drop loses whole requests between two nodes, and the manual says that a weak one moves no leader.
+        hasFinished = awaitNormalSpeed(minority.hasWeakDrop() ? probes.subList(0, 1) : probes)
                 && awaitMigrations()
                 && checkNewClientAndWatch(nodeId, tunneled.kv())
                 && moveShard(oldClient.kv())
@@ -142,13 +143,20 @@ final class LivenessChecker {
             if (group.nodeIds().stream().filter(healthyIds::contains).count() < group.majority()) {
                 return false;
             }
+            // A group that is growing may have only learners on the healthy nodes.
+            boolean hasVoter = false;
+            boolean hasReplica = false;
             for (int id : healthyIds) {
                 RaftStatus status = findStatus(id, group.groupId());
-                if (status != null
-                        && status.members().hasVoterOnNode(id)
-                        && !status.members().isQuorum(healthyIds::contains)) {
+                boolean isVoter = status != null && status.members().hasVoterOnNode(id);
+                if (isVoter && !status.members().isQuorum(healthyIds::contains)) {
                     return false;
                 }
+                hasReplica |= status != null;
+                hasVoter |= isVoter;
+            }
+            if (hasReplica && !hasVoter) {
+                return false;
             }
         }
         return true;
@@ -282,10 +290,8 @@ final class LivenessChecker {
         ShardMap map = cluster.shardMap();
         int shard = random.nextInt(map.shardGroups().length);
         ShardMap.Group target = pick(map.dataGroups());
-        // The controller refuses a move while a replica moves, which cannot finish if its target is faulty.
         BooleanSupplier isSettled = () -> cluster.shardMap().group(target.groupId()) == null
-                || cluster.shardMap().shardGroups()[shard] == target.groupId()
-                || isReplicaMoving();
+                || cluster.shardMap().shardGroups()[shard] == target.groupId();
         return retry("move of a shard", LIMIT_MS, () -> {
             if (!isSettled.getAsBoolean() && cluster.shardMap().moves() == 0) {
                 Change move = new Change.Move(shard, target.name());
@@ -295,14 +301,16 @@ final class LivenessChecker {
         });
     }
 
-    private boolean isReplicaMoving() {
+    /** Ignores the other groups, whose replicas may have been sent to a faulty node before the phase began. */
+    private boolean hasDesiredMembers(ShardMap.Group group) {
         int leaderId = cluster.leaderId(ShardMap.CONTROLLER);
         return leaderId != 0
-                && !cluster.server(leaderId)
+                && cluster.server(leaderId)
                         .core()
                         .controllerStateMachine()
                         .desiredMembership()
-                        .areAllChangesComplete();
+                        .assignmentOf(group)
+                        .isComplete();
     }
 
     /** Replaces a faulty member of a group, unless no node is free or the cluster does that by itself. */
@@ -325,7 +333,7 @@ final class LivenessChecker {
                 succeeds("the change", client.admin().reconfigureAsync(place, 0, false));
                 return false;
             }
-            return cluster.leaderId(ShardMap.CONTROLLER) != 0 && !isReplicaMoving();
+            return hasDesiredMembers(group);
         });
     }
 }

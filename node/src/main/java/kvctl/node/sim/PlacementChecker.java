@@ -114,15 +114,25 @@ final class PlacementChecker {
         injected = List.copyOf(faults.all());
         boolean hadSlowLink = faults.hasAny(LastingFault.Kind.DELAYED_LINK, LastingFault.Kind.LOSSY_LINK);
         faults.removeAll();
-        runFor(
-                hadSlowLink
-                        ? QUIET_MS
-                        : 0); // The nodes notice the recovery only once the delayed messages have arrived.
+        // The nodes notice the recovery only once the delayed messages have arrived.
+        runFor(hadSlowLink ? QUIET_MS : 0);
+        awaitCurrentShardMaps();
         awaitExpectedPlacement();
         probe.stop();
         long count = actionCount;
         runFor(3 * QUIET_MS);
         checkSettled(actionCount == count && oracle.findProblem() == null, "the balanced cluster has acted again");
+    }
+
+    /** A node that returns may need several polls for the map, whose interval is not shortened as the others are. */
+    private void awaitCurrentShardMaps() {
+        long startMs = nowMs();
+        while (cluster.servers().stream()
+                .anyMatch(server ->
+                        server.core().shardMap().revision() < cluster.shardMap().revision())) {
+            checkSettled(nowMs() - startMs < TIMEOUT_MS, "a node keeps an outdated shard map");
+            runFor(POLL_INTERVAL_MS);
+        }
     }
 
     private void repeatFaultUntilIdle() {
