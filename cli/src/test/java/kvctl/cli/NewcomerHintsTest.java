@@ -47,7 +47,7 @@ final class NewcomerHintsTest extends FakeNodeTestBase {
                 "--addr x get a; --cluster NAME",
                 "wipe n4; kvctl node replace n2",
                 "drain n4; kvctl node remove n1",
-                "migrate cancel; kvctl migrate pause",
+                "migrate abort; kvctl migrate cancel",
                 "migrations pause; kvctl migrate pause",
                 "zones; kvctl status",
                 "metrics n1; /metrics",

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
@@ -22,6 +23,7 @@ import kvctl.client.KvClient;
 import kvctl.client.Transport;
 import kvctl.cluster.Cluster;
 import kvctl.cluster.SimulatedCluster;
+import kvctl.protocol.Placement;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -77,6 +79,11 @@ public final class SimulatedShell implements AutoCloseable {
     /** Starts a simulated cluster with one node for each entry of {@code zones}, and a CLI session for it. */
     public static SimulatedShell withZones(long seed, List<String> zones, Path home) {
         return new SimulatedShell(new SimulatedCluster(seed, zones, 3), null, seed, home, false);
+    }
+
+    public static SimulatedShell withPlacement(long seed, int nodes, Placement placement, Path home) {
+        return new SimulatedShell(
+                new SimulatedCluster(seed, Collections.nCopies(nodes, ""), 3, placement), null, seed, home, false);
     }
 
     /**
@@ -140,7 +147,7 @@ public final class SimulatedShell implements AutoCloseable {
                     cluster.map().nodes().stream().map(ShardMap.Node::name).toList();
             cluster.resume(nodes);
             cluster.start(nodes);
-            code = commands.run("heal");
+            code = commands.run("mend", "--wait", "0");
         } else if (PROCESS_COMMANDS.contains(args.get(0))) {
             emulateProcessCommand(args.get(0), args.subList(1, args.size()));
         } else {

@@ -21,6 +21,7 @@ import kvctl.node.sim.SimKvCluster;
 import kvctl.node.sim.SimServer;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Placement;
 import kvctl.protocol.ShardMap;
 import kvctl.sim.SimNetwork;
 import kvctl.sim.Simulation;
@@ -57,6 +58,10 @@ public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Process
 
     /** Starts a cluster with one node for each entry of {@code zones}. */
     public SimulatedCluster(long seed, List<String> zones, int members) {
+        this(seed, zones, members, Placement.BALANCED);
+    }
+
+    public SimulatedCluster(long seed, List<String> zones, int members, Placement placement) {
         List<Integer> memberIds = IntStream.rangeClosed(1, members).boxed().toList();
         int entries = SNAPSHOT_ENTRIES[(int) Math.floorMod(seed, (long) SNAPSHOT_ENTRIES.length)];
         // Use the default timeouts of real nodes, because test cases and scripts rely on them.
@@ -75,7 +80,7 @@ public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Process
                         node.id(), node.name(), node.host(), node.port(), settings.withZone(zones.get(node.id() - 1))))
                 .toList();
         Topology topology = new Topology(
-                base.cluster(), SHARDS, nodes, base.controller(), base.groups(), base.service(), base.placement());
+                base.cluster(), SHARDS, nodes, base.controller(), base.groups(), base.service(), placement);
         cluster = new SimKvCluster(new Simulation(seed), topology, false);
         map = topology.shardMap();
         adminClient = cluster.newClient();

@@ -134,6 +134,18 @@ final class BackgroundCheck implements AutoCloseable {
         awaitOperations(200);
     }
 
+    /** Starts a change, cancels it once a shard is in the phase, and asserts that the configuration is as before. */
+    void cancelIn(String phase, String change) {
+        String before = run("query");
+        run("migrate pause --at " + phase);
+        run(change + " --no-wait");
+        eventually().until(() -> run("migrations --phases").contains("\t" + phase + "\t"));
+        assertThat(run("migrate cancel --timeout 60s")).contains("cancelled").doesNotContain("finished");
+        run("migrate resume");
+        assertThat(run("query")).isEqualTo(before);
+        awaitOperations(100);
+    }
+
     private String fetchOwner(int shard) {
         ShardMap map = shell.connection().fetchShardMap();
         return map.group(map.shardGroups()[shard]).name();

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import kvctl.TestSet;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -64,6 +65,25 @@ final class LinearizabilityCheckIT {
                 kvctl.run("check", broken.toString()).assertExitCode(11);
         assertThat(checked.out()).contains("\nviolated\t");
         assertThat(checked.err()).contains(" get ");
+    }
+
+    @Test
+    void G16_clusterStaysLinearizableWhileMigrationsAreCancelled() throws Exception {
+        int keys = TestSet.IS_SOAK ? 100_000 : 2_000;
+        kvctl.run("bench", "--fill", "--clients", "64", "--timeout", "30s", "--keys", "" + keys)
+                .assertSuccess();
+        try (BackgroundCheck check = new BackgroundCheck(kvctl, "demo")) {
+            check.start("--prefix cancel: --keys 50 --ops-per-s 300");
+            for (String phase : List.of("copy", "catch-up", "freeze")) {
+                check.cancelIn(phase, "leave g1");
+                check.cancelIn(phase, "join g3 n1 n2 n3");
+            }
+            check.moveShard(0);
+
+            assertThat(check.stop().assertSuccess().out()).contains("\nok\t");
+            assertThat(check.run("scan bench --count --timeout 30s").strip()).isEqualTo("" + keys);
+        }
+        kvctl.run("cluster", "verify").assertSuccess();
     }
 
     @Test

@@ -224,10 +224,20 @@ public final class AdminClient {
 
     /** Changes the migration settings, including the phase in which migrations pause and the delay of each phase. */
     public CompletableFuture<Result> updateMigrationSettingsAsync(Request.SteerMoves settings) {
-        Call.Builder builder = new Call.Builder("migrate", tag -> settings);
+        return controlMigrations(settings);
+    }
+
+    /** Starts to cancel the migrations that were in progress in the configuration with the given number. */
+    @Internal
+    public CompletableFuture<Result> cancelMigrationsAsync(long number) {
+        return controlMigrations(new Request.CancelMigrations(number));
+    }
+
+    private CompletableFuture<Result> controlMigrations(Request request) {
+        Call.Builder builder = new Call.Builder("migrate", tag -> request);
         builder.groupId = ShardMap.CONTROLLER;
         builder.isConfigChange = true;
-        return calls.startCallIfDecodable(settings, builder);
+        return calls.startCallIfDecodable(request, builder);
     }
 
     /**

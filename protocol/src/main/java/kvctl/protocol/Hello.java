@@ -106,6 +106,10 @@ public record Hello(
     @Internal
     public static final int LATENCY_VERSION = 13;
 
+    /** The first protocol version in which migrations can be cancelled, and the membership can change during them. */
+    @Internal
+    public static final int CANCELLATION_VERSION = 13;
+
     /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;
 

@@ -501,6 +501,18 @@ public sealed interface Request {
         }
     }
 
+    /**
+     * Requests that the controller cancel the migrations that were in progress in configuration {@code number}. The
+     * request has no effect once they have ended, so it can be repeated.
+     */
+    @Internal
+    record CancelMigrations(long number) implements Request {
+        @Override
+        public int leastVersion() {
+            return Hello.CANCELLATION_VERSION;
+        }
+    }
+
     /** Requests what a node knows about the progress of shard migrations. */
     record GetMigrations() implements Request {
         @Override

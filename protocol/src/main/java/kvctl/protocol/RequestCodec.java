@@ -42,6 +42,7 @@ final class RequestCodec {
     private static final int GET_MEMORY_USAGE = 73;
     private static final int CONTROL_MIGRATION_PHASES = 91;
     private static final int GET_MIGRATIONS = 92;
+    private static final int CANCEL_MIGRATIONS = 93;
 
     private static final Freshness.Level[] LEVELS = Freshness.Level.values();
     private static final Ack[] ACKS = Ack.values();
@@ -164,6 +165,9 @@ final class RequestCodec {
             writeMigrationSettings(out, steer);
         } else if (request instanceof Request.GetMigrations) {
             out.u8(GET_MIGRATIONS);
+        } else if (request instanceof Request.CancelMigrations cancel) {
+            out.u8(CANCEL_MIGRATIONS);
+            out.varint(cancel.number());
         } else if (request instanceof Request.GetShards) {
             out.u8(GET_SHARDS);
         } else if (request instanceof Request.GetVersion) {
@@ -283,6 +287,7 @@ final class RequestCodec {
             case CONTROL_MIGRATIONS -> new Request.SteerMoves(readMigrationPauseSetting(in), in.varint() - 1);
             case CONTROL_MIGRATION_PHASES -> readMigrationPhaseSettings(in);
             case GET_MIGRATIONS -> new Request.GetMigrations();
+            case CANCEL_MIGRATIONS -> new Request.CancelMigrations(in.varint());
             case GET_SHARDS -> new Request.GetShards();
             case GET_VERSION -> new Request.GetVersion();
             case GET_DIAGNOSTICS -> new Request.GetSight(in.varint());

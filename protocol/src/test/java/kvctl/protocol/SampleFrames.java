@@ -119,6 +119,7 @@ final class SampleFrames {
                 new Request.GetConfiguration(randomLong()),
                 new Request.SteerMoves(null, 1 + randomLong() / 2),
                 new Request.SteerMoves(true, 0),
+                new Request.CancelMigrations(7),
                 new Request.SteerMoves(false, -1),
                 new Request.SteerMoves(false, -1, MigrationPhase.FREEZE, -1),
                 new Request.SteerMoves(null, -1, null, ShardMap.Steering.MAX_PHASE_DELAY_MS),

@@ -3,6 +3,7 @@ package kvctl.node.control;
 import java.util.List;
 import java.util.Map;
 import kvctl.node.controller.DesiredMembership;
+import kvctl.node.controller.MigrationAmendment;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.Hello;
 import kvctl.protocol.ShardMap;
@@ -13,6 +14,11 @@ import org.jspecify.annotations.Nullable;
  * response retries. The names of these records and of their components appear in simulator traces.
  */
 public sealed interface ControlMessage {
+    /** Returns the protocol version that a node needs to decode this message, or 0 if every node may receive it. */
+    default int minVersion() {
+        return this instanceof ShardCancellationReport ? Hello.CANCELLATION_VERSION : 0;
+    }
+
     /**
      * Requests a node's shard map if it is newer than {@code revision}. Usually sent to a node of the controller group.
      */
@@ -23,7 +29,12 @@ public sealed interface ControlMessage {
      *
      * @param roster the desired membership of the map's groups
      */
-    record ShardMapUpdate(ShardMap map, DesiredMembership roster) implements ControlMessage {}
+    record ShardMapUpdate(ShardMap map, DesiredMembership roster) implements ControlMessage {
+        @Override
+        public int minVersion() {
+            return roster.migrations().equals(MigrationAmendment.NONE) ? 0 : Hello.CANCELLATION_VERSION;
+        }
+    }
 
     /**
      * Requests the next chunk of a migrating shard. The leader of the target group {@code toGroupId} sends it to a node
@@ -60,6 +71,14 @@ public sealed interface ControlMessage {
     record ShardMigrationReport(int shardId, long number, int tellerId) implements ControlMessage {}
 
     /**
+     * Reports that a group has committed the cancellation of a shard's migration. The target tells the source that it
+     * will never serve the shard, and the source tells the controller that it keeps the shard.
+     *
+     * @param toGroupId the group that must act; a follower forwards the message to its leader
+     */
+    record ShardCancellationReport(int shardId, long number, int toGroupId, int senderId) implements ControlMessage {}
+
+    /**
      * Reports to the controller that a group has completed the membership change that the controller's log entry
      * {@code since} requested.
      *
@@ -82,7 +101,7 @@ public sealed interface ControlMessage {
 
     /** A message of automatic placement. It must not be sent to a node whose release cannot decode it. */
     sealed interface OfPlacement extends ControlMessage {
-        /** Returns the first protocol version that has this message. */
+        @Override
         default int minVersion() {
             if (this instanceof OfLatency) {
                 return Hello.LATENCY_VERSION;

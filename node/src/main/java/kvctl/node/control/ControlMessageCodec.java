@@ -22,7 +22,8 @@ public final class ControlMessageCodec {
     private static final int ROOM_LEFT = 7;
     private static final int MAP_AND_MEMBERSHIP = 8;
     private static final int PLACED = 9;
-    private static final int LOST = 10; // PlacementMessageCodec continues with 11.
+    private static final int LOST = 10;
+    private static final int CANCELLED = 21; // PlacementMessageCodec has 11 to 20.
 
     private ControlMessageCodec() {}
 
@@ -56,6 +57,12 @@ public final class ControlMessageCodec {
             out.varint(arrived.shardId());
             out.varint(arrived.number());
             out.varint(arrived.tellerId());
+        } else if (message instanceof ControlMessage.ShardCancellationReport report) {
+            out.u8(CANCELLED);
+            out.varint(report.shardId());
+            out.varint(report.number());
+            out.varint(report.toGroupId());
+            out.varint(report.senderId());
         } else if (message instanceof ControlMessage.LinkProbe probe) {
             out.u8(PROBE);
             out.varint(probe.number());
@@ -116,6 +123,8 @@ public final class ControlMessageCodec {
                         in.bool(),
                         in.bool() ? ShardChunk.read(in) : null);
             case ARRIVED -> new ControlMessage.ShardMigrationReport(readShardId(in), in.varint(), readId(in));
+            case CANCELLED ->
+                new ControlMessage.ShardCancellationReport(readShardId(in), in.varint(), readId(in), readId(in));
             case PROBE -> new ControlMessage.LinkProbe(in.varint());
             case ROOM_LEFT ->
                 new ControlMessage.FreeSpaceReport(

@@ -20,6 +20,11 @@ public interface ControlMessageSender {
         return null;
     }
 
+    /** Returns whether {@link #findOutdatedNode} could name this node. */
+    default boolean isOutdated(int nodeId, int version, boolean connectedOnly) {
+        return findOutdatedNode(version, connectedOnly) != null;
+    }
+
     /**
      * Returns whether every other node is known to support this protocol version. The result is false while some node
      * has not connected yet.

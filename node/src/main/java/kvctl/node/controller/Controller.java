@@ -17,10 +17,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The replicated state machine of the shard controller. It maintains a sequence of numbered configurations, of which
- * only one is in progress at a time.
+ * only one moves shards at a time.
  *
- * <p>A change creates the next configuration only if the latest one is complete and, when the request names an expected
- * number, has that number (HAZARDS G1, G3). The shards then migrate one by one, and each finished migration is logged
+ * <p>A join, leave or move creates the next configuration only if no shard is migrating. A request that names an expected
+ * number must name the latest (HAZARDS G1, G3). The shards then migrate one by one, and each finished migration is logged
  * as an {@link #encodeShardMoved} entry. The configuration is complete after the last one. Requests are idempotent: a
  * retry of a request that created a configuration gets the original response. Rejections are not recorded, so a retry
  * of a rejected request is evaluated again.
@@ -42,6 +42,9 @@ public final class Controller implements StateMachine {
 
     /** The cached shard map, or null if the state has changed since it was built. */
     private @Nullable ShardMap cachedMap;
+
+    /** The membership that accompanies {@link #cachedMap}. */
+    private DesiredMembership cachedMembership = DesiredMembership.INITIAL;
 
     /**
      * The generation of the tables from which the in-memory state was loaded. Installing a snapshot starts a new
@@ -79,10 +82,29 @@ public final class Controller implements StateMachine {
      *     a dry run
      */
     public static byte[] encodeReconfigure(Request.Reconfigure request) {
+        return encodeReconfigure(request, false);
+    }
+
+    /** Encodes a reconfiguration request, given the result of {@link #overlapsMigrations} for its change. */
+    public static byte[] encodeReconfigure(Request.Reconfigure request, boolean overlapsMigrations) {
         if (request.planOnly()) {
             throw new IllegalArgumentException("A plan is read from the state; it is never proposed.");
         }
-        return ControllerCommand.encode(toReconfigureCommand(request));
+        return ControllerCommand.encode(toReconfigureCommand(request, overlapsMigrations));
+    }
+
+    /** Returns whether the change needs a log entry that older releases cannot decode, because shards are migrating. */
+    public boolean overlapsMigrations(Change change) {
+        return isMembershipChange(change) && shardMap().moves() > 0;
+    }
+
+    public static byte[] encodeCancelMigrations(long number) {
+        return ControllerCommand.encode(new ControllerCommand.CancelMigrations(number));
+    }
+
+    /** Encodes the idempotent command that records that the source of a cancelled migration keeps its shard. */
+    public static byte[] encodeShardKept(int shardId, long number) {
+        return ControllerCommand.encode(new ControllerCommand.ShardKept(shardId, number));
     }
 
     /**
@@ -119,9 +141,10 @@ public final class Controller implements StateMachine {
         return ReplicaPlacementPlanner.isMembershipChange(change);
     }
 
-    private static ControllerCommand.Reconfigure toReconfigureCommand(Request.Reconfigure request) {
+    private static ControllerCommand.Reconfigure toReconfigureCommand(
+            Request.Reconfigure request, boolean overlapsMigrations) {
         ControllerCommand.RequestId id = new ControllerCommand.RequestId(request.idMs(), request.idRandom());
-        return new ControllerCommand.Reconfigure(id, request.expectedNumber(), request.change());
+        return new ControllerCommand.Reconfigure(id, request.expectedNumber(), request.change(), overlapsMigrations);
     }
 
     /** Reloads the in-memory state if a snapshot has replaced the tables. */
@@ -187,8 +210,7 @@ public final class Controller implements StateMachine {
                         new ConfigurationStore.StoredConfiguration(reconfigured.after(), reconfigured.why()));
                 configurations.indexByRequestId(
                         reconfigure.id(), reconfigured.after().number());
-                state.beginNextConfiguration(reconfigured.after(), index);
-                state.setDesiredMembership(decision.desiredMembership, index);
+                state.beginNextConfiguration(reconfigured.after(), decision.desiredMembership, index);
             }
             return decision.response;
         }
@@ -196,7 +218,15 @@ public final class Controller implements StateMachine {
             state.updateMigrationSettings(steer, index);
         } else if (command instanceof ControllerCommand.ShardMoved moved
                 && state.isMigrationPending(moved.shardId(), moved.number())) {
-            state.markShardMoved(moved.shardId(), index);
+            endMigration(moved.shardId(), false, index);
+        } else if (command instanceof ControllerCommand.ShardKept kept
+                && state.isMigrationPending(kept.shardId(), kept.number())) {
+            endMigration(kept.shardId(), true, index);
+        } else if (command instanceof ControllerCommand.CancelMigrations cancel) {
+            if (state.isFirstAssignment()) {
+                return badRequest("The first join can't be cancelled, because no other group could keep the shards.");
+            }
+            state.cancelMigrations(cancel.number(), index);
         } else if (command instanceof ControllerCommand.MembershipChangeCompleted placed) {
             state.setDesiredMembership(
                     state.desiredMembership().withChangeCompleted(placed.groupId(), placed.requestIndex()), index);
@@ -204,6 +234,14 @@ public final class Controller implements StateMachine {
             applyReadmitAfterDiskLoss(readmit, index);
         }
         return new Response.Ok();
+    }
+
+    private void endMigration(int shardId, boolean isKept, long index) {
+        long number = state.latestConfiguration().number();
+        state.endMigration(shardId, isKept, index);
+        if (state.latestConfiguration().number() > number) {
+            configurations.put(new ConfigurationStore.StoredConfiguration(state.latestConfiguration(), ""));
+        }
     }
 
     private void applyReadmitAfterDiskLoss(ControllerCommand.ReadmitNodeAfterDiskLoss readmit, long index) {
@@ -244,13 +282,26 @@ public final class Controller implements StateMachine {
         } catch (InvalidChangeException e) {
             return resultWithUnchangedMembership(badRequest(e.getMessage()));
         }
-        int remaining = state.remainingMoveCount();
-        if (remaining > 0) {
-            return conflictRejection("Configuration " + number + " still has " + remaining + " of "
-                    + Words.formatCount(state.totalMoveCount(), "move") + " to finish. Wait for "
-                    + (remaining == 1 ? "it" : "them") + " with kvctl wait migrated, then try again.");
+        if (state.remainingMoveCount() > 0 && !request.overlapsMigrations()) {
+            return conflictRejection(describeUnfinishedMigrations());
         }
         return decision;
+    }
+
+    private String describeUnfinishedMigrations() {
+        int remaining = state.remainingMoveCount();
+        String them = remaining == 1 ? "it" : "them";
+        String count = "Configuration " + state.migrationNumber() + " still has " + remaining + " of "
+                + Words.formatCount(state.totalMoveCount(), "move");
+        if (state.isCancelling()) {
+            return count + " to cancel. Run kvctl migrate cancel again to see why.";
+        }
+        String advice = state.toShardMap(initialMap).steering().needsResume()
+                ? "Continue " + them + " with kvctl migrate resume"
+                : "Wait for " + them + " with kvctl wait migrated";
+        return count + " to finish. " + advice
+                + (state.isFirstAssignment() ? "" : ", or take " + them + " back with kvctl migrate cancel")
+                + ", then try again.";
     }
 
     private ReconfigurationResult evaluateShardChange(Change change) throws InvalidChangeException {
@@ -272,20 +323,9 @@ public final class Controller implements StateMachine {
         DesiredMembership next = placement.planChange(change, index);
         Configuration after = next.equals(state.desiredMembership())
                 ? latest
-                : latest.next(latest.shardGroups(), groupsWithDesiredNodes(latest.groups(), next));
+                : latest.next(latest.shardGroups(), ControllerState.withDesiredNodes(latest.groups(), next));
         return new ReconfigurationResult(
                 new Response.Reconfigured(latest, after, placement.describeChange(next)), next);
-    }
-
-    private static List<Configuration.Group> groupsWithDesiredNodes(
-            List<Configuration.Group> groups, DesiredMembership desiredMembership) {
-        List<Configuration.Group> updated = new ArrayList<>();
-        for (Configuration.Group group : groups) {
-            ReplicaAssignment replicas = desiredMembership.assignments().get(group.groupId());
-            List<Integer> nodeIds = replicas == null ? group.nodeIds() : replicas.nodeIds();
-            updated.add(new Configuration.Group(group.groupId(), group.name(), nodeIds, group.weight()));
-        }
-        return updated;
     }
 
     private ReconfigurationResult resultWithUnchangedMembership(Response response) {
@@ -306,14 +346,16 @@ public final class Controller implements StateMachine {
      */
     public Response dryRun(Request.Reconfigure request) {
         reloadIfSnapshotInstalled();
-        return evaluateReconfiguration(toReconfigureCommand(request), lastApplied + 1).response;
+        return evaluateReconfiguration(
+                        toReconfigureCommand(request, overlapsMigrations(request.change())), lastApplied + 1)
+                .response;
     }
 
     /** Returns whether the request has created a configuration, so that proposing it again changes nothing. */
     public boolean hasApplied(Request.Reconfigure request) {
         reloadIfSnapshotInstalled();
         return configurations.findNumberByRequestId(
-                        toReconfigureCommand(request).id())
+                        toReconfigureCommand(request, false).id())
                 != 0;
     }
 
@@ -367,12 +409,14 @@ public final class Controller implements StateMachine {
         if (number == 0 || number == latestNumber) {
             return new Response.ConfigurationReply(
                     state.latestConfiguration(),
-                    state.remainingMoveCount() + state.desiredMembership().changingGroupCount());
+                    state.remainingMoveCount() + desiredMembership().changingGroupCount());
         }
         if (number < 0 || number > latestNumber) {
             return badRequest("There is no configuration " + number + "; the newest is " + latestNumber + ".");
         }
-        return new Response.ConfigurationReply(configurations.get(number).configuration(), 0);
+        return new Response.ConfigurationReply(
+                configurations.get(number).configuration(),
+                number >= state.migrationNumber() ? state.remainingMoveCount() : 0);
     }
 
     /** Returns the latest configuration, whether or not its migrations have finished. */
@@ -390,17 +434,18 @@ public final class Controller implements StateMachine {
         reloadIfSnapshotInstalled();
         if (cachedMap == null) {
             cachedMap = state.toShardMap(initialMap);
+            cachedMembership = state.membershipOfCurrentGroups();
         }
         return cachedMap;
     }
 
     /** Returns the desired membership that accompanies the shard map. */
     public DesiredMembership desiredMembership() {
-        reloadIfSnapshotInstalled();
-        return state.desiredMembership();
+        shardMap();
+        return cachedMembership;
     }
 
-    /** Returns whether {@code number} is the latest configuration and the shard has not finished migrating in it. */
+    /** Returns whether configuration {@code number} moves the shard, and that migration has not ended. */
     public boolean isMigrationPending(int shardId, long number) {
         reloadIfSnapshotInstalled();
         return state.isMigrationPending(shardId, number);

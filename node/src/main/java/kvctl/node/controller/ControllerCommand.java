@@ -15,8 +15,20 @@ sealed interface ControllerCommand {
     /** The maximum size of an encoded command. A join of 256 groups with 9 nodes each needs less than half of it. */
     int MAX_BYTES = 64 << 10;
 
-    /** Requests a change that creates the next configuration. */
-    record Reconfigure(RequestId id, long expectedNumber, Change change) implements ControllerCommand {}
+    /**
+     * Requests a change that creates the next configuration.
+     *
+     * @param overlapsMigrations whether this membership change is accepted while shards migrate. It then has its own
+     *     type code, because an entry that older releases refused must be refused again when a log is replayed.
+     */
+    record Reconfigure(RequestId id, long expectedNumber, Change change, boolean overlapsMigrations)
+            implements ControllerCommand {}
+
+    /** Cancels the migrations that were in progress in configuration {@code number}, unless they have ended. */
+    record CancelMigrations(long number) implements ControllerCommand {}
+
+    /** Records that the source of a cancelled migration keeps its shard. */
+    record ShardKept(int shardId, long number) implements ControllerCommand {}
 
     /** Records that a shard has reached its owner in configuration {@code number}. */
     record ShardMoved(int shardId, long number) implements ControllerCommand {}
@@ -54,7 +66,7 @@ sealed interface ControllerCommand {
     static byte[] encode(ControllerCommand command) {
         BytesWriter out = new BytesWriter();
         if (command instanceof Reconfigure reconfigure) {
-            out.u8(TypeCode.RECONFIGURE);
+            out.u8(reconfigure.overlapsMigrations() ? TypeCode.RECONFIGURE_DURING_MIGRATION : TypeCode.RECONFIGURE);
             out.u64(reconfigure.id().ms());
             out.u64(reconfigure.id().random());
             out.u64(reconfigure.expectedNumber());
@@ -63,6 +75,13 @@ sealed interface ControllerCommand {
             out.u8(TypeCode.SHARD_MOVED);
             out.varint(moved.shardId());
             out.varint(moved.number());
+        } else if (command instanceof CancelMigrations cancel) {
+            out.u8(TypeCode.CANCEL_MIGRATIONS);
+            out.varint(cancel.number());
+        } else if (command instanceof ShardKept kept) {
+            out.u8(TypeCode.SHARD_KEPT);
+            out.varint(kept.shardId());
+            out.varint(kept.number());
         } else if (command instanceof UpdateMigrationSettings control) {
             out.u8(TypeCode.MIGRATION_CONTROL);
             out.bool(control.paused() != null);
@@ -115,9 +134,15 @@ sealed interface ControllerCommand {
     private static ControllerCommand read(BytesReader in) throws ProtocolException {
         int kind = in.u8();
         switch (kind) {
-            case TypeCode.RECONFIGURE -> {
+            case TypeCode.RECONFIGURE, TypeCode.RECONFIGURE_DURING_MIGRATION -> {
                 RequestId id = new RequestId(in.u64(), in.u64());
-                return new Reconfigure(id, in.u64(), ConfigurationCodec.readChange(in));
+                return new Reconfigure(id, in.u64(), ConfigurationCodec.readChange(in), kind != TypeCode.RECONFIGURE);
+            }
+            case TypeCode.CANCEL_MIGRATIONS -> {
+                return new CancelMigrations(in.varint());
+            }
+            case TypeCode.SHARD_KEPT -> {
+                return new ShardKept(in.varint(Limits.MAX_SHARDS - 1), in.varint());
             }
             case TypeCode.SHARD_MOVED -> {
                 return new ShardMoved(in.varint(Limits.MAX_SHARDS - 1), in.varint());
@@ -150,6 +175,9 @@ sealed interface ControllerCommand {
         static final int MIGRATION_CONTROL = 3;
         static final int REPLICAS_PLACED = 4;
         static final int READMIT = 5;
+        static final int RECONFIGURE_DURING_MIGRATION = 6;
+        static final int CANCEL_MIGRATIONS = 7;
+        static final int SHARD_KEPT = 8;
 
         private TypeCode() {}
     }

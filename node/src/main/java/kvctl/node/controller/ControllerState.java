@@ -1,11 +1,13 @@
 package kvctl.node.controller;
 
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Configuration;
@@ -22,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class ControllerState {
     private static final byte[] KEY = ControllerRowCodec.encodeKey(0);
 
-    /** The configuration that precedes {@link #latest}, or null if the latest one is the first. */
+    /** The configuration that precedes the one that started the current migrations. It is unused if there are none. */
     private @Nullable Configuration previous;
 
     private Configuration latest;
@@ -56,7 +58,6 @@ final class ControllerState {
             ControllerState state = new ControllerState();
             long number = row.varint();
             state.latest = configurations.get(number).configuration();
-            state.previous = number == 1 ? null : configurations.get(number - 1).configuration();
             state.nextGroupId = row.varint(Integer.MAX_VALUE);
             state.revision = row.varint();
             state.migrationSettings = MigrationSettingsCodec.read(row);
@@ -65,6 +66,9 @@ final class ControllerState {
             }
             state.desiredMembership = DesiredMembership.read(row);
             row.end();
+            state.previous = number == 1
+                    ? null
+                    : configurations.get(state.migrationNumber() - 1).configuration();
             return state;
         } catch (ProtocolException e) {
             throw new IllegalStateException(description + " has an unexpected format: " + e.getMessage(), e);
@@ -108,37 +112,121 @@ final class ControllerState {
         return previous == null ? 0 : previous.movesTo(latest).size();
     }
 
+    /** Returns the number of the configuration that started the current migrations, or else the latest number. */
+    long migrationNumber() {
+        return desiredMembership.migrations().numberOr(latest.number());
+    }
+
+    boolean isCancelling() {
+        return desiredMembership.migrations().isCancelled();
+    }
+
+    /** Returns whether the pending shards had no owner, so that there is no source that could keep them. */
+    boolean isFirstAssignment() {
+        return !pendingShards.isEmpty() && previous.groups().isEmpty();
+    }
+
     boolean isMigrationPending(int shardId, long number) {
-        return number == latest.number() && shardId >= 0 && pendingShards.get(shardId);
+        return number == migrationNumber() && shardId >= 0 && pendingShards.get(shardId);
     }
 
     /**
-     * Makes {@code next} the latest configuration and marks its shard moves as pending. The preceding configuration
-     * must be complete.
+     * Makes {@code next} the latest configuration and marks its shard moves as pending. If shards are still
+     * migrating, it must differ only in the membership, and they continue under their own number.
      */
-    void beginNextConfiguration(Configuration next, long index) {
-        previous = latest;
+    void beginNextConfiguration(Configuration next, DesiredMembership membership, long index) {
+        desiredMembership = membership;
+        if (pendingShards.isEmpty()) {
+            previous = latest;
+            previous.movesTo(next).forEach(move -> pendingShards.set(move.shardId()));
+        } else if (!isCancelling()) {
+            amendMigrations(new MigrationAmendment(migrationNumber(), false, List.of()));
+        }
         latest = next;
-        previous.movesTo(latest).forEach(move -> pendingShards.set(move.shardId()));
         next.groups().forEach(group -> nextGroupId = Math.max(nextGroupId, group.groupId() + 1));
         revision = index;
-        pruneDepartedGroups();
     }
 
-    /** Records that a pending shard has finished migrating. */
-    void markShardMoved(int shardId, long index) {
+    private void amendMigrations(MigrationAmendment amendment) {
+        desiredMembership = desiredMembership.withMigrations(amendment);
+    }
+
+    /** Starts to cancel the migrations that were in progress in configuration {@code number}, if they still are. */
+    void cancelMigrations(long number, long index) {
+        if (!pendingShards.isEmpty() && !isCancelling() && number >= migrationNumber() && number <= latest.number()) {
+            amendMigrations(new MigrationAmendment(migrationNumber(), true, List.of()));
+            revision = index;
+        }
+    }
+
+    /**
+     * Records that a pending shard has moved, or stays with its source. If any has stayed when the last one is recorded,
+     * a new configuration describes the result.
+     */
+    void endMigration(int shardId, boolean isKept, long index) {
         pendingShards.clear(shardId);
         revision = index;
-        pruneDepartedGroups();
+        if (isKept) {
+            amendMigrations(desiredMembership.migrations().withKeptShard(shardId));
+        }
+        if (pendingShards.isEmpty()) {
+            if (!desiredMembership.migrations().keptShardIds().isEmpty()) {
+                latest = configurationAfterCancellation();
+            }
+            amendMigrations(MigrationAmendment.NONE);
+            desiredMembership = membershipOfCurrentGroups();
+        }
     }
 
-    /** Removes the groups that have left from the desired membership, once no migration is pending. */
-    private void pruneDepartedGroups() {
-        if (pendingShards.isEmpty()) {
-            Set<Integer> groupIds = new TreeSet<>(Set.of(ShardMap.CONTROLLER));
-            latest.groups().forEach(group -> groupIds.add(group.groupId()));
-            desiredMembership = desiredMembership.retainGroups(groupIds);
+    /** A group that was joining or leaving is part of the result only if it has a shard. */
+    private Configuration configurationAfterCancellation() {
+        int[] owners = currentOwners();
+        return latest.next(
+                owners,
+                withDesiredNodes(previousAndLatestGroups(), desiredMembership).stream()
+                        .filter(group ->
+                                previous.group(group.groupId()) != null && latest.group(group.groupId()) != null
+                                        || IntStream.of(owners).anyMatch(id -> id == group.groupId()))
+                        .toList());
+    }
+
+    private int[] currentOwners() {
+        int[] owners = latest.shardGroups().clone();
+        pendingShards.stream().forEach(shard -> owners[shard] = previous.shardGroups()[shard]);
+        desiredMembership.migrations().keptShardIds().forEach(shard -> owners[shard] = previous.shardGroups()[shard]);
+        return owners;
+    }
+
+    private List<Configuration.Group> previousAndLatestGroups() {
+        SortedMap<Integer, Configuration.Group> groups = new TreeMap<>();
+        previous.groups().forEach(group -> groups.put(group.groupId(), group));
+        latest.groups().forEach(group -> groups.put(group.groupId(), group));
+        return List.copyOf(groups.values());
+    }
+
+    /** A leaving group keeps running until all shards have migrated (HAZARDS G11). */
+    private List<Configuration.Group> currentGroups() {
+        return pendingShards.isEmpty() ? latest.groups() : previousAndLatestGroups();
+    }
+
+    static List<Configuration.Group> withDesiredNodes(List<Configuration.Group> groups, DesiredMembership membership) {
+        List<Configuration.Group> updated = new ArrayList<>();
+        for (Configuration.Group group : groups) {
+            ReplicaAssignment replicas = membership.assignments().get(group.groupId());
+            List<Integer> nodeIds = replicas == null ? group.nodeIds() : replicas.nodeIds();
+            updated.add(new Configuration.Group(group.groupId(), group.name(), nodeIds, group.weight()));
         }
+        return updated;
+    }
+
+    /**
+     * Returns the desired membership without the groups that have left. As in older releases, the stored one keeps a
+     * group that left without a migration, although its unfinished change will never complete.
+     */
+    DesiredMembership membershipOfCurrentGroups() {
+        Set<Integer> groupIds = new TreeSet<>(Set.of(ShardMap.CONTROLLER));
+        currentGroups().forEach(group -> groupIds.add(group.groupId()));
+        return desiredMembership.retainGroups(groupIds);
     }
 
     /** Sets the desired membership. The revision advances only if the value changes. */
@@ -168,12 +256,9 @@ final class ControllerState {
      * @param initialMap supplies the cluster id, the initial nodes and the initial controller group
      */
     ShardMap toShardMap(ShardMap initialMap) {
-        int[] shardGroups = latest.shardGroups().clone();
+        int[] shardGroups = currentOwners();
         int[] movingTo = new int[shardGroups.length];
-        pendingShards.stream().forEach(shard -> {
-            movingTo[shard] = shardGroups[shard];
-            shardGroups[shard] = previous.shardGroups()[shard];
-        });
+        pendingShards.stream().forEach(shard -> movingTo[shard] = latest.shardGroups()[shard]);
         SortedMap<Integer, ShardMap.Group> groups = new TreeMap<>();
         ShardMap.Group controller = initialMap.group(ShardMap.CONTROLLER);
         List<Integer> controllerNodeIds =
@@ -181,10 +266,8 @@ final class ControllerState {
         groups.put(
                 ShardMap.CONTROLLER,
                 new ShardMap.Group(ShardMap.CONTROLLER, controller.name(), controllerNodeIds, 0, latest.ring()));
-        latest.groups().forEach(group -> groups.put(group.groupId(), toShardMapGroup(group)));
-        if (!pendingShards.isEmpty()) { // A leaving group keeps running until all shards have migrated (HAZARDS G11).
-            previous.groups().forEach(group -> groups.put(group.groupId(), toShardMapGroup(group)));
-        }
+        withDesiredNodes(currentGroups(), desiredMembership)
+                .forEach(group -> groups.put(group.groupId(), toShardMapGroup(group)));
         return new ShardMap(
                 revision,
                 latest.number(),

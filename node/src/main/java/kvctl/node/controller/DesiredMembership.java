@@ -21,15 +21,17 @@ import kvctl.protocol.ShardMap;
  * @param addedNodes the nodes that were added later, by id
  * @param removedNodeIds the ids of permanently removed nodes, which are never reused (HAZARDS M6)
  * @param incarnations the current disk incarnation of each node that lost its disk and was readmitted (HAZARDS D11)
+ * @param migrations what nodes must know about the current migrations in addition to the shard map
  */
 public record DesiredMembership(
         SortedMap<Integer, ReplicaAssignment> assignments,
         SortedMap<Integer, ShardMap.Node> addedNodes,
         SortedSet<Integer> removedNodeIds,
-        SortedMap<Integer, Long> incarnations) {
+        SortedMap<Integer, Long> incarnations,
+        MigrationAmendment migrations) {
     /** The membership of a new cluster, which has no changes from the topology. */
-    public static final DesiredMembership INITIAL =
-            new DesiredMembership(new TreeMap<>(), new TreeMap<>(), new TreeSet<>(), new TreeMap<>());
+    public static final DesiredMembership INITIAL = new DesiredMembership(
+            new TreeMap<>(), new TreeMap<>(), new TreeSet<>(), new TreeMap<>(), MigrationAmendment.NONE);
 
     public DesiredMembership {
         assignments = Collections.unmodifiableSortedMap(assignments);
@@ -78,7 +80,7 @@ public record DesiredMembership(
     private DesiredMembership withAssignment(int groupId, ReplicaAssignment changed) {
         SortedMap<Integer, ReplicaAssignment> all = new TreeMap<>(assignments);
         all.put(groupId, changed);
-        return new DesiredMembership(all, addedNodes, removedNodeIds, incarnations);
+        return new DesiredMembership(all, addedNodes, removedNodeIds, incarnations, migrations);
     }
 
     /**
@@ -98,19 +100,23 @@ public record DesiredMembership(
         all.keySet().retainAll(groupIds);
         return all.size() == assignments.size()
                 ? this
-                : new DesiredMembership(all, addedNodes, removedNodeIds, incarnations);
+                : new DesiredMembership(all, addedNodes, removedNodeIds, incarnations, migrations);
+    }
+
+    DesiredMembership withMigrations(MigrationAmendment amendment) {
+        return new DesiredMembership(assignments, addedNodes, removedNodeIds, incarnations, amendment);
     }
 
     DesiredMembership withNodeAdded(ShardMap.Node node) {
         SortedMap<Integer, ShardMap.Node> all = new TreeMap<>(addedNodes);
         all.put(node.nodeId(), node);
-        return new DesiredMembership(assignments, all, removedNodeIds, incarnations);
+        return new DesiredMembership(assignments, all, removedNodeIds, incarnations, migrations);
     }
 
     DesiredMembership withNodeRemoved(int nodeId) {
         SortedSet<Integer> all = new TreeSet<>(removedNodeIds);
         all.add(nodeId);
-        return new DesiredMembership(assignments, addedNodes, all, incarnations);
+        return new DesiredMembership(assignments, addedNodes, all, incarnations, migrations);
     }
 
     /**
@@ -127,7 +133,7 @@ public record DesiredMembership(
         }
         SortedMap<Integer, Long> newIncarnations = new TreeMap<>(incarnations);
         newIncarnations.put(nodeId, incarnation);
-        return new DesiredMembership(all, addedNodes, removedNodeIds, newIncarnations);
+        return new DesiredMembership(all, addedNodes, removedNodeIds, newIncarnations, migrations);
     }
 
     /**
@@ -157,9 +163,14 @@ public record DesiredMembership(
             out.varint(nodeId);
             out.u64(incarnation);
         });
-        // Zones are written only if there are any, because releases without zones reject the additional bytes.
-        if (addedNodes.values().stream().anyMatch(node -> !node.zone().isEmpty())) {
+        // The remaining fields are written only if they are needed, because older releases reject additional bytes.
+        boolean isAmended = !migrations.equals(MigrationAmendment.NONE);
+        if (isAmended
+                || addedNodes.values().stream().anyMatch(node -> !node.zone().isEmpty())) {
             addedNodes.values().forEach(node -> out.string(node.zone()));
+        }
+        if (isAmended) {
+            migrations.write(out);
         }
     }
 
@@ -177,8 +188,10 @@ public record DesiredMembership(
         if (in.remaining() > 0) {
             readZones(in, addedNodes);
         }
+        MigrationAmendment migrations = in.remaining() > 0 ? MigrationAmendment.read(in) : MigrationAmendment.NONE;
         in.end();
-        return new DesiredMembership(assignments, addedNodes, new TreeSet<>(removedNodesById.keySet()), incarnations);
+        return new DesiredMembership(
+                assignments, addedNodes, new TreeSet<>(removedNodesById.keySet()), incarnations, migrations);
     }
 
     private static void readZones(BytesReader in, SortedMap<Integer, ShardMap.Node> nodes) throws ProtocolException {
@@ -187,7 +200,8 @@ public record DesiredMembership(
                     node.nodeId(),
                     new ShardMap.Node(node.nodeId(), node.name(), node.host(), node.port(), in.string()));
         }
-        if (nodes.values().stream().allMatch(node -> node.zone().isEmpty())) {
+        if (in.remaining() == 0
+                && nodes.values().stream().allMatch(node -> node.zone().isEmpty())) {
             throw new ProtocolException("the list of zones names none");
         }
     }

@@ -1,6 +1,7 @@
 package kvctl.node.core;
 
 import java.util.List;
+import java.util.function.Supplier;
 import kvctl.node.controller.Controller;
 import kvctl.node.topology.NameConflicts;
 import kvctl.node.topology.Topology;
@@ -79,6 +80,8 @@ final class AdminHandler {
             pending.respond(groups.noReplicaRejection(ShardMap.CONTROLLER));
         } else if (request instanceof Request.SteerMoves steer) {
             handleMigrationSettings(pending, steer, controller.shardMap());
+        } else if (request instanceof Request.CancelMigrations cancel) {
+            proposeAmendment(pending, () -> Controller.encodeCancelMigrations(cancel.number()));
         } else if (request instanceof Request.Reconfigure change && !change.planOnly()) {
             handleReconfigure(pending, change);
         } else {
@@ -147,9 +150,20 @@ final class AdminHandler {
         }
         if (rejection != null) {
             pending.respond(rejection);
-            return;
+        } else if (controller.overlapsMigrations(resolved.change())) {
+            proposeAmendment(pending, () -> Controller.encodeReconfigure(resolved, true));
+        } else {
+            writes.propose(pending, ShardMap.CONTROLLER, () -> Controller.encodeReconfigure(resolved));
         }
-        writes.propose(pending, ShardMap.CONTROLLER, () -> Controller.encodeReconfigure(resolved));
+    }
+
+    private void proposeAmendment(PendingRequest pending, Supplier<byte[]> command) {
+        Refused rejection = leaders.isLeader(ShardMap.CONTROLLER) ? groups.checkMigrationsCanBeAmended() : null;
+        if (rejection == null) {
+            writes.propose(pending, ShardMap.CONTROLLER, command);
+        } else {
+            pending.respond(rejection);
+        }
     }
 
     private long countUnappliedEntries(Controller controller) {

@@ -2,11 +2,14 @@ package kvctl.node.core;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Hello;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
 import kvctl.protocol.ShardMap;
@@ -120,7 +123,34 @@ final class LocalGroups {
      */
     @Nullable
     Refused checkNodeProtocolVersions(int version, boolean connectedOnly) {
-        String name = reporter.findOutdatedNode(version, connectedOnly);
+        return outdatedNodeRejection(reporter.findOutdatedNode(version, connectedOnly));
+    }
+
+    /**
+     * Returns a rejection if a node could not follow a cancellation, or a membership change during the migrations.
+     * A node that is down counts only if it must apply the entries, and never if it belongs to a target, which may be lost.
+     */
+    @Nullable
+    Refused checkMigrationsCanBeAmended() {
+        ShardMap map = latestMap.get();
+        Set<Integer> applyingIds = new TreeSet<>(map.group(ShardMap.CONTROLLER).nodeIds());
+        Set<Integer> targetIds = new TreeSet<>();
+        for (int shard = 0; shard < map.movingTo().length; shard++) {
+            if (map.taker(shard) != null && map.owner(shard) != null) {
+                applyingIds.addAll(map.owner(shard).nodeIds());
+                targetIds.addAll(map.taker(shard).nodeIds());
+            }
+        }
+        applyingIds.removeAll(targetIds);
+        return outdatedNodeRejection(map.nodes().stream()
+                .filter(node -> reporter.isOutdated(
+                        node.nodeId(), Hello.CANCELLATION_VERSION, !applyingIds.contains(node.nodeId())))
+                .map(ShardMap.Node::name)
+                .findFirst()
+                .orElse(null));
+    }
+
+    private static @Nullable Refused outdatedNodeRejection(@Nullable String name) {
         return name == null
                 ? null
                 : new Refused(

@@ -190,6 +190,10 @@ final class NodeStatusReporter {
         return dependencies.transport().findOutdatedNode(version, connectedOnly);
     }
 
+    boolean isOutdated(int nodeId, int version, boolean connectedOnly) {
+        return dependencies.transport().isOutdated(nodeId, version, connectedOnly);
+    }
+
     /**
      * Returns whether all other nodes are known to support this protocol version. See
      * {@link kvctl.node.control.ControlMessageSender#allNodesSupportProtocolVersion}.

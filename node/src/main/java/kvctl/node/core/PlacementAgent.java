@@ -37,6 +37,7 @@ final class PlacementAgent implements PlacementManager.Host {
     private static final int ROW_OVERHEAD_BYTES = 64;
 
     private final int nodeId;
+    private final LocalGroups groups;
     private final MultiRaft raft;
     private final ReplicaManager replicas;
     private final LeaderTracker leaders;
@@ -65,6 +66,7 @@ final class PlacementAgent implements PlacementManager.Host {
             LeaderChallenger challenger,
             long nowMs) {
         this.nodeId = groups.replicaManager().localNode().id();
+        this.groups = groups;
         this.raft = groups.raft();
         this.replicas = groups.replicaManager();
         this.leaders = groups.leaders();
@@ -135,10 +137,12 @@ final class PlacementAgent implements PlacementManager.Host {
         Request.Reconfigure request = new Request.Reconfigure(0, expectedNumber, expectedNumber, false, change);
         long lastIndex = raft.replicaStatus(ShardMap.CONTROLLER).lastLogIndex();
         boolean isIdle = lastIndex == replicas.controllerStateMachine().lastApplied();
-        if (isIdle) {
-            raft.propose(ShardMap.CONTROLLER, Controller.encodeReconfigure(request), CompletionCallback.IGNORE);
+        boolean overlaps = replicas.controllerStateMachine().overlapsMigrations(change);
+        if (!isIdle || overlaps && groups.checkMigrationsCanBeAmended() != null) {
+            return false;
         }
-        return isIdle;
+        raft.propose(ShardMap.CONTROLLER, Controller.encodeReconfigure(request, overlaps), CompletionCallback.IGNORE);
+        return true;
     }
 
     @Override

@@ -14,6 +14,7 @@ import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.control.ShardMapCache;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
+import kvctl.node.controller.MigrationAmendment;
 import kvctl.node.controller.ReplicaAssignment;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.WatchEventBuffer;
@@ -204,6 +205,11 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
     @Override
     public DiskSpaceTracker diskWatermarks() {
         return watermarks;
+    }
+
+    @Override
+    public MigrationAmendment migrationAmendment() {
+        return desiredMembership.migrations();
     }
 
     /**

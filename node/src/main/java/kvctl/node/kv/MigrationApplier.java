@@ -11,6 +11,7 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Response;
 import kvctl.raft.Invariant;
 import kvctl.storage.GroupTables;
+import kvctl.storage.common.CodeProbe;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * (HAZARDS G8, G9, G12).
  *
  * <p>The response is {@link Response.Ok} if the shard is now in the state that the command leads to. Otherwise it is
- * {@link Response.Refused}, with BUSY for a DROP that has more rows to delete, or with CONFLICT for a command that had
+ * {@link Response.Refused}, with BUSY for a command that has more rows to delete, or with CONFLICT for a command that had
  * no effect.
  */
 final class MigrationApplier {
@@ -34,6 +35,8 @@ final class MigrationApplier {
 
     /** The tables with a shard's rows, in the order in which DROP commands delete them. */
     private static final List<String> SHARD_TABLES = List.of("kv", "sessions", "changes", "touched", "ends");
+
+    private static final List<String> CHANGE_LOG_TABLES = List.of("changes", "touched");
 
     private static final Response OK = new Response.Ok();
 
@@ -65,11 +68,13 @@ final class MigrationApplier {
             case COPY -> applyCopy(shard, command);
             case FREEZE -> applyFreeze(shard, command);
             case INSTALL -> applyInstall(shard, command, nowMs);
-            case DROP -> applyDrop(shard, command);
+            case DROP -> applyDrop(shard, command, ShardState.Status.FROZEN);
+            case DISCARD -> applyDrop(shard, command, ShardState.Status.RECEIVING);
+            case CANCEL, UNFREEZE -> applyCancel(shard, command);
         };
     }
 
-    /** Returns whether {@code reply} reports that a DROP has reached its limit. No other command results in BUSY. */
+    /** Returns whether {@code reply} reports that a deletion has reached its limit. No other command results in BUSY. */
     static boolean isUnfinishedDrop(@Nullable Object reply) {
         return reply instanceof Response.Refused refused && refused.code() == Response.Code.BUSY;
     }
@@ -95,6 +100,31 @@ final class MigrationApplier {
         return isInState(shard, ShardState.Status.FROZEN, freeze) ? OK : conflictResponse(shard, freeze);
     }
 
+    /** The shard takes the migration's number even if the copy has not begun, so that a delayed COPY has no effect. */
+    private Response applyCancel(ShardMetadata shard, MigrationCommand cancel) {
+        boolean isUnstarted = shard.status == ShardState.Status.SERVING && shard.configNumber < cancel.configNumber();
+        boolean mayUnfreeze = cancel.op() == MigrationCommand.Op.UNFREEZE;
+        if (isUnstarted
+                || isInState(shard, ShardState.Status.COPYING, cancel)
+                || mayUnfreeze && isInState(shard, ShardState.Status.FROZEN, cancel)) {
+            (isUnstarted
+                            ? CodeProbe.CANCELLED_BEFORE_COPY
+                            : mayUnfreeze ? CodeProbe.SHARD_UNFROZEN : CodeProbe.CANCELLED_DURING_COPY)
+                    .hit();
+            shard.transitionTo(ShardState.Status.SERVING, cancel.configNumber());
+        } else if (!isInState(shard, ShardState.Status.SERVING, cancel)) {
+            return conflictResponse(shard, cancel);
+        }
+        shard.dropping = !deleteRowBatch(shard, CHANGE_LOG_TABLES);
+        shards.markDirty(shard);
+        return shard.dropping ? moreRowsResponse(shard) : OK;
+    }
+
+    private static Response moreRowsResponse(ShardMetadata shard) {
+        return new Response.Refused(
+                Response.Code.BUSY, "Shard " + shard.id + " has more rows to delete: drop it again.", 0);
+    }
+
     private Response applyInstall(ShardMetadata shard, MigrationCommand install, long nowMs) {
         ShardChunk chunk = install.chunk();
         boolean isFirstChunk = shard.status == ShardState.Status.GONE
@@ -102,6 +132,9 @@ final class MigrationApplier {
                 && chunk.startCursor().length == 0;
         boolean isNextChunk = isInState(shard, ShardState.Status.RECEIVING, install)
                 && Arrays.equals(shard.cursor, chunk.startCursor());
+        if (shard.dropping) {
+            return conflictResponse(shard, install);
+        }
         if (!isFirstChunk && !isNextChunk) {
             return isInState(shard, ShardState.Status.SERVING, install) ? OK : conflictResponse(shard, install);
         }
@@ -174,11 +207,11 @@ final class MigrationApplier {
         }
     }
 
-    private Response applyDrop(ShardMetadata shard, MigrationCommand drop) {
+    private Response applyDrop(ShardMetadata shard, MigrationCommand drop, ShardState.Status requiredStatus) {
         if (isInState(shard, ShardState.Status.GONE, drop)) {
             return OK;
         }
-        if (!isInState(shard, ShardState.Status.FROZEN, drop)) {
+        if (!isInState(shard, requiredStatus, drop)) {
             return conflictResponse(shard, drop);
         }
         if (!shard.dropping) {
@@ -189,9 +222,8 @@ final class MigrationApplier {
             shard.dropping = true;
         }
         shards.markDirty(shard);
-        if (!deleteRowBatch(shard)) {
-            return new Response.Refused(
-                    Response.Code.BUSY, "Shard " + shard.id + " has more rows to delete: drop it again.", 0);
+        if (!deleteRowBatch(shard, SHARD_TABLES)) {
+            return moreRowsResponse(shard);
         }
         shard.transitionTo(ShardState.Status.GONE, drop.configNumber());
         counts.set(shard, ShardCounts.Totals.ZERO);
@@ -200,15 +232,15 @@ final class MigrationApplier {
     }
 
     /**
-     * Deletes a bounded number of the shard's rows from all tables. Each scan resumes at the last deleted key, because
+     * Deletes a bounded number of the shard's rows from the tables. Each scan resumes at the last deleted key, because
      * it would otherwise read all deleted rows again until their tombstones are flushed.
      *
      * @return true if no rows remain
      */
-    private boolean deleteRowBatch(ShardMetadata shard) {
+    private boolean deleteRowBatch(ShardMetadata shard, List<String> tableNames) {
         List<byte[]> found = new ArrayList<>();
         long[] bytes = {0};
-        for (String name : SHARD_TABLES) {
+        for (String name : tableNames) {
             GroupTables.Table table = tables.table(name);
             int before = found.size();
             table.scan(

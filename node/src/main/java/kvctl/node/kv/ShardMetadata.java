@@ -58,7 +58,10 @@ final class ShardMetadata {
     /** The number of the last change that was recorded in the migration change log since copying started. */
     long lastChangeNumber;
 
-    /** Whether the rows of the frozen shard are being deleted, which means that it can no longer be copied. */
+    /**
+     * Whether rows are being deleted, which ends the copy: those of a frozen or partly received shard, or the recorded
+     * changes of a served one.
+     */
     boolean dropping;
 
     /** The version of the last write that took effect. It never decreases, even when keys are deleted. */
@@ -191,7 +194,8 @@ final class ShardMetadata {
                 local.reads,
                 local.writes,
                 copiedBytes,
-                isOutgoing ? estimate.bytes() : totalBytes);
+                isOutgoing ? estimate.bytes() : totalBytes,
+                dropping);
     }
 
     byte[] keyPrefix() {

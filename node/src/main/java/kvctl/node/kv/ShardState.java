@@ -15,6 +15,7 @@ package kvctl.node.kv;
  * @param writes the number of writes that this replica has applied since the state machine was opened; not replicated
  * @param copiedBytes the size of the keys and values received so far; 0 in the source group
  * @param totalBytes the approximate size of the keys and values being migrated, or 0 if the shard is not migrating
+ * @param isDeleting whether some of the rows that a finished or cancelled migration has left are still to be deleted
  */
 public record ShardState(
         int shardId,
@@ -27,7 +28,8 @@ public record ShardState(
         long reads,
         long writes,
         long copiedBytes,
-        long totalBytes) {
+        long totalBytes,
+        boolean isDeleting) {
     /**
      * The life cycle of a shard within a group. The ordinals are stored on disk, so never reorder the constants, and
      * add new ones at the end.

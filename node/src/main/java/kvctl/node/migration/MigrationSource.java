@@ -15,9 +15,7 @@ import kvctl.node.kv.command.MigrationCommand;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.migration.MigrationProposalTracker.StepId;
 import kvctl.protocol.MigrationPhase;
-import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
-import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 import org.jspecify.annotations.Nullable;
 
@@ -27,8 +25,6 @@ import org.jspecify.annotations.Nullable;
  * target group serves it.
  */
 final class MigrationSource {
-    /** The minimum interval between the DROP entries of a large shard, which leaves time to serve clients. */
-    private static final long DROP_INTERVAL_MS = 50;
 
     private final int nodeId;
     private final MultiRaft raft;
@@ -39,9 +35,6 @@ final class MigrationSource {
     private final MigrationPhaseGate gate;
     private final MigrationChunkSizer chunkSizer;
     private final Map<StepId, CatchUpProgress> progress = new TreeMap<>();
-
-    /** The earliest time of the next DROP entry, by group id. It is {@link Long#MAX_VALUE} while one is in flight. */
-    private final Map<Integer, Long> nextDropMs = new TreeMap<>();
 
     /** Tracks, on the source group's leader, how quickly a shard's backlog of uncopied changes shrinks. */
     private static final class CatchUpProgress {
@@ -217,7 +210,7 @@ final class MigrationSource {
      * Proposes to delete each frozen shard that another group serves, according to a shard map that is at least as new
      * as the configuration for which the shard was frozen (HAZARDS G9).
      */
-    void dropMigratedShards(int groupId, KvStateMachine machine, ShardMap current) {
+    void dropMigratedShards(int groupId, KvStateMachine machine, ShardMap current, DeletionPacer deletions) {
         List<ShardState> migrated = machine.shardStates().stream()
                 .filter(state -> state.status() == ShardState.Status.FROZEN
                         && current.number() >= state.configNumber()
@@ -228,46 +221,16 @@ final class MigrationSource {
         for (ShardState state : migrated) {
             StepId step = new StepId(groupId, state.shardId(), state.configNumber());
             if (gate.mayLeave(step, MigrationPhase.DELETE)) {
-                proposeDropIfDue(step);
+                deletions.proposeIfDue(
+                        groupId, MigrationCommand.encodeDropCommand(step.shardId(), step.configNumber()));
             }
         }
-    }
-
-    /**
-     * Proposes one DROP entry at a time in each group. Unlike the other steps, a DROP is not repeated while it is in
-     * flight, because each duplicate would delete more rows in the same iteration of the event loop.
-     */
-    private void proposeDropIfDue(StepId step) {
-        long dueMs = nextDropMs.getOrDefault(step.groupId(), Long.MIN_VALUE);
-        if (dueMs > proposals.nowMs()) {
-            proposals.scheduleWakeUp(dueMs);
-            return;
-        }
-        nextDropMs.put(step.groupId(), Long.MAX_VALUE);
-        byte[] command = MigrationCommand.encodeDropCommand(step.shardId(), step.configNumber());
-        raft.propose(step.groupId(), command, new CompletionCallback() {
-            @Override
-            public void onSuccess(long index, @Nullable Object reply) {
-                scheduleNextDrop(step.groupId(), reply instanceof Response.Ok ? 0 : DROP_INTERVAL_MS);
-            }
-
-            @Override
-            public void onFailure(Failure failure) {
-                scheduleNextDrop(step.groupId(), MigrationProposalTracker.RETRY_DELAY_MS);
-            }
-        });
-    }
-
-    private void scheduleNextDrop(int groupId, long delayMs) {
-        nextDropMs.put(groupId, proposals.nowMs() + delayMs);
-        proposals.scheduleWakeUp(proposals.nowMs() + delayMs);
     }
 
     /** Discards the state of finished migrations and of groups that this node no longer leads. */
     void discardObsoleteState(ShardMap current) {
         gate.discardObsoleteState(current);
         chunkSizer.discardObsoleteState(current);
-        nextDropMs.keySet().removeIf(groupId -> !isLeaderOf(groupId));
         progress.keySet().removeIf(step -> step.configNumber() != current.number() || !isLeaderOf(step.groupId()));
     }
 }

@@ -27,6 +27,9 @@ final class MigrationTarget {
     private static final long POLL_INTERVAL_MS = 5;
     private static final long HELD_POLL_INTERVAL_MS = 50;
 
+    /** How often a transfer from a follower tries the leader again. A slow leader is replaced, but a slow follower is not. */
+    private static final long LEADER_TRIAL_INTERVAL_MS = 3_000;
+
     /**
      * After this many consecutive responses without progress, the next pull request goes to another node of the source
      * group.
@@ -51,6 +54,7 @@ final class MigrationTarget {
         int unresponsiveNodeId; // The source node that most recently failed to respond.
         boolean awaitingResponse;
         int emptyResponses;
+        long nextLeaderTrialMs;
         boolean installing;
         long nextMs;
         long requestSentMs;
@@ -118,7 +122,8 @@ final class MigrationTarget {
             ControlMessageSender sender) {
         StepId step = new StepId(groupId, state.shardId(), current.number());
         boolean isNew = state.status() == ShardState.Status.GONE;
-        if (!isNew && state.status() != ShardState.Status.RECEIVING) {
+        boolean isCopying = state.status() == ShardState.Status.RECEIVING && state.configNumber() == current.number();
+        if (!isNew && !isCopying) {
             transfers.computeIfAbsent(step, s -> new IncomingTransfer()).waitReason = "the deletion of its old data";
             proposals.scheduleWakeUp(proposals.nowMs() + MigrationProposalTracker.RETRY_DELAY_MS);
             return null;
@@ -226,6 +231,10 @@ final class MigrationTarget {
             return;
         }
         transfer.emptyResponses = 0;
+        if (response.leaderId() != 0 && proposals.nowMs() >= transfer.nextLeaderTrialMs) {
+            transfer.nextLeaderTrialMs = proposals.nowMs() + LEADER_TRIAL_INTERVAL_MS;
+            transfer.sourceNodeId = response.leaderId();
+        }
         if (isHeldBack(step, chunk)) {
             transfer.waitReason = steering.phaseDelayMs() > 0 ? "the delay of migrate slow" : "migrate resume";
             transfer.nextMs = proposals.nowMs() + HELD_POLL_INTERVAL_MS;

@@ -11,6 +11,7 @@ import kvctl.node.control.ControlMessage;
 import kvctl.node.control.ControlMessageSender;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
+import kvctl.node.controller.MigrationAmendment;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.node.migration.MigrationProposalTracker.StepId;
@@ -18,6 +19,7 @@ import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
+import kvctl.storage.common.CodeProbe;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +38,8 @@ import org.jspecify.annotations.Nullable;
  * <li>The source group's leader sees the updated map and deletes its copy of the shard (DROP).
  * </ol>
  *
+ * <p>{@link MigrationCanceller} takes over if the migrations are cancelled.
+ *
  * <p>This class is confined to the node's event loop. It does not read the system clock or use random numbers.
  */
 public final class ShardMigrator {
@@ -50,13 +54,19 @@ public final class ShardMigrator {
 
         /** Returns the tracker of free disk space on the cluster's nodes. */
         DiskSpaceTracker diskWatermarks();
+
+        /** Returns the amendment that accompanies the newest known shard map. */
+        MigrationAmendment migrationAmendment();
     }
 
     private final int nodeId;
     private final MultiRaft raft;
     private final LocalReplicas localGroups;
     private final SortedMap<Integer, KvStateMachine> machines;
-    private final Supplier<ShardMap> map;
+    private final Supplier<ShardMap> latestMap;
+    private final Supplier<ShardMap> map = this::amendedMap;
+    private final DeletionPacer deletions;
+    private final MigrationCanceller canceller;
     private final ControlMessageSender sender;
     private final MigrationProposalTracker proposals;
     private final MigrationSource source;
@@ -71,25 +81,51 @@ public final class ShardMigrator {
     /**
      * Creates the shard migrator of a node.
      *
-     * @param map supplies the newest known shard map, without leader information
+     * @param latestMap supplies the newest known shard map, without leader information
      */
     public ShardMigrator(
             int nodeId,
             MigrationLimits limits,
             MultiRaft raft,
             LocalReplicas localGroups,
-            Supplier<ShardMap> map,
+            Supplier<ShardMap> latestMap,
             ControlMessageSender sender) {
         this.nodeId = nodeId;
         this.raft = raft;
         this.localGroups = localGroups;
         this.machines = localGroups.stateMachinesByGroup();
-        this.map = map;
+        this.latestMap = latestMap;
         this.sender = sender;
         proposals = new MigrationProposalTracker(raft, limits);
         source = new MigrationSource(nodeId, raft, machines, map, sender, proposals);
         gate = new MigrationPhaseGate(map, proposals);
         target = new MigrationTarget(nodeId, raft, localGroups.diskWatermarks(), proposals, gate, reporter);
+        deletions = new DeletionPacer(raft, proposals);
+        canceller = new MigrationCanceller(nodeId, raft, localGroups, sender, proposals, deletions);
+    }
+
+    /**
+     * Returns the shard map as the migrations see it. It has the number under which they started. Once they are
+     * cancelled, they count as paused, and no phase holds back one that has to finish.
+     */
+    private ShardMap amendedMap() {
+        ShardMap latest = latestMap.get();
+        MigrationAmendment amendment = localGroups.migrationAmendment();
+        return amendment.equals(MigrationAmendment.NONE)
+                ? latest
+                : new ShardMap(
+                        latest.revision(),
+                        amendment.number(),
+                        latest.clusterId(),
+                        latest.shardGroups(),
+                        latest.movingTo(),
+                        latest.groups(),
+                        latest.nodes(),
+                        amendment.isCancelled() ? new ShardMap.Steering(true, 0) : latest.steering());
+    }
+
+    private boolean isCancelled() {
+        return localGroups.migrationAmendment().isCancelled();
     }
 
     private boolean isLeaderOf(int groupId) {
@@ -102,7 +138,7 @@ public final class ShardMigrator {
      */
     public String waitReason(int groupId, int shardId) {
         if (map.get().steering().paused()) {
-            return "migrate resume";
+            return isCancelled() ? "its cancellation" : "migrate resume";
         }
         String reason = target.waitReason(new StepId(groupId, shardId, map.get().number()));
         return reason == null ? isLeaderOf(groupId) ? "its turn" : "" : reason;
@@ -110,7 +146,20 @@ public final class ShardMigrator {
 
     /** Returns what this node knows about the migrations in which its replicas take part. */
     public List<MigrationStatus> migrationStatuses(long nowMs) {
-        return reporter.statuses(machines, map.get(), nowMs);
+        ShardMap current = map.get();
+        // Clients recognize the current migrations by the number of their shard map.
+        return reporter.statuses(machines, current, nowMs).stream()
+                .map(status -> status.number() != current.number()
+                        ? status
+                        : new MigrationStatus(
+                                status.shardId(),
+                                latestMap.get().number(),
+                                status.fromGroupId(),
+                                status.toGroupId(),
+                                status.phase(),
+                                status.unavailableMs(),
+                                status.isLowerBound()))
+                .toList();
     }
 
     /** Returns the time at which {@link #tick} must be called next. */
@@ -153,10 +202,16 @@ public final class ShardMigrator {
         source.discardObsoleteState(current);
         target.discardObsoleteState(current);
         gate.discardObsoleteState(current);
-        reporter.discardObsoleteState(current, ledGroups);
+        // A cancellation may unfreeze a shard, which the target's measurement would not notice.
+        reporter.discardObsoleteState(current, isCancelled() ? Set.of() : ledGroups);
+        deletions.retainGroups(ledGroups);
         for (int groupId : ledGroups) {
             pullIncomingShards(groupId, machines.get(groupId), current);
-            source.dropMigratedShards(groupId, machines.get(groupId), current);
+            source.dropMigratedShards(groupId, machines.get(groupId), current, deletions);
+            canceller.discardPartialCopies(groupId, machines.get(groupId), current, isCancelled());
+            if (isCancelled()) {
+                canceller.cancelMigrations(groupId, machines.get(groupId), current);
+            }
         }
     }
 
@@ -172,8 +227,11 @@ public final class ShardMigrator {
                 if (inProgress != (state.status() == ShardState.Status.RECEIVING)) {
                     continue;
                 }
-                if (state.configNumber() == current.number() && state.status() != ShardState.Status.RECEIVING) {
+                if (state.configNumber() == current.number() && state.status() == ShardState.Status.SERVING) {
                     reportMigrationCompleted(groupId, shard, current);
+                    continue;
+                }
+                if (isCancelled()) {
                     continue;
                 }
                 ControlMessage.ShardChunkRequest localPull =
@@ -188,6 +246,9 @@ public final class ShardMigrator {
     private void reportMigrationCompleted(int groupId, int shardId, ShardMap current) {
         StepId step = new StepId(groupId, shardId, current.number());
         target.finishTransfer(step);
+        if (isCancelled()) {
+            CodeProbe.CANCELLED_TOO_LATE.hit();
+        }
         if (!gate.mayLeave(step, MigrationPhase.HAND_OVER) || !proposals.tryStartStep(step)) {
             return;
         }
@@ -227,8 +288,10 @@ public final class ShardMigrator {
             if (localResponse != null) {
                 handleMessage(nodeId, localResponse, nowMs);
             }
-        } else if (message instanceof ControlMessage.ShardChunkResponse response) {
+        } else if (message instanceof ControlMessage.ShardChunkResponse response && !isCancelled()) {
             target.handleChunk(from, response, machines.get(response.toGroupId()), map.get());
+        } else if (message instanceof ControlMessage.ShardCancellationReport report) {
+            canceller.handleReport(from, report);
         } else if (message instanceof ControlMessage.ShardMigrationReport arrived) {
             int leaderId = raft.leaderId(ShardMap.CONTROLLER);
             if (from == arrived.tellerId() && leaderId != 0 && leaderId != nodeId && leaderId != from) {

@@ -177,8 +177,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     @Override
     public void send(int to, ControlMessage controlMessage) {
         PeerLink link = findLink(to);
-        int version = controlMessage instanceof ControlMessage.OfPlacement message ? message.minVersion() : 0;
-        if (link != null && link.protocolVersion >= version) {
+        if (link != null && link.protocolVersion >= controlMessage.minVersion()) {
             link.bufferMessage(controlMessage);
         }
     }
@@ -274,12 +273,18 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     @Override
     public @Nullable String findOutdatedNode(int protocolVersion, boolean connectedOnly) {
         for (PeerLink link : links) {
-            boolean isRelevant = link != null && (link.channel != null || !connectedOnly);
-            if (isRelevant && link.protocolVersion != 0 && link.protocolVersion < protocolVersion) {
+            if (link != null && isOutdated(link.peer.id(), protocolVersion, connectedOnly)) {
                 return link.peer.name();
             }
         }
         return null;
+    }
+
+    @Override
+    public boolean isOutdated(int nodeId, int protocolVersion, boolean connectedOnly) {
+        PeerLink link = findLink(nodeId);
+        boolean isRelevant = link != null && (link.channel != null || !connectedOnly);
+        return isRelevant && link.protocolVersion != 0 && link.protocolVersion < protocolVersion;
     }
 
     @Override

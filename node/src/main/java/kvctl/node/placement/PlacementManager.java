@@ -41,7 +41,7 @@ public final class PlacementManager {
 
         /**
          * Proposes a change to the controller, on the condition that the latest configuration has the number. Returns
-         * false if an earlier proposal is still pending.
+         * false if an earlier proposal is still pending, or a node could not decode this one.
          */
         boolean propose(Change change, long expectedNumber);
 

@@ -118,7 +118,7 @@ final class ReplacementPlanner {
         Step step = isLost(copy.targetId) || isDue && !canUndo
                 ? replace(group, copy.targetId, leader).step()
                 : null;
-        if (step == null && isDue && canUndo && map.moves() == 0) {
+        if (step == null && isDue && canUndo) {
             step = new Undo(voterIds, copy.targetId);
         }
         String reason = reports.isResponsive(copy.targetId) && reports.spareBytes(copy.targetId) == 0
@@ -142,7 +142,7 @@ final class ReplacementPlanner {
         if (silent * MAX_SILENT_DIVISOR > silent + responsive) {
             return silent + " of " + (silent + responsive) + " nodes are silent, which could be a partition";
         }
-        return map.moves() > 0 ? "shards are migrating" : null;
+        return null;
     }
 
     private Decision replace(ShardMap.Group group, int replacedId, @Nullable Leader leader) {

@@ -114,6 +114,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         }
         RandomGenerator connections = simulation.newRandom("dead connections");
         chaos.injectPeriodically(connections, swarm.deadConnectionMs(), () -> newDeadConnectionFault(connections));
+        new CancellationFaultGenerator(cluster).start(chaos);
         if (cluster.topology().service().replaceAfterMs() != 0) {
             chaos.injectPeriodically(
                     REBALANCE_INTERVAL_MS,
@@ -269,7 +270,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         request.whenComplete((reply, thrown) -> coverage.operationFinished(operation));
     }
 
-    private static Fault newAdminRequestFault(String text, Consumer<ClusterFaultInjector> action) {
+    static Fault newAdminRequestFault(String text, Consumer<ClusterFaultInjector> action) {
         return Fault.createWithoutRepair(Fault.Kind.ASKED, text, target -> {
             action.accept((ClusterFaultInjector) target);
             return Fault.NO_REPAIR;

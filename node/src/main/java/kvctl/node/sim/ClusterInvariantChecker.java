@@ -2,8 +2,12 @@ package kvctl.node.sim;
 
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
 import kvctl.node.controller.Controller;
 import kvctl.node.core.NodeCore;
 import kvctl.node.kv.KvStateMachine;
@@ -67,6 +71,7 @@ final class ClusterInvariantChecker {
     private final Map<String, Integer> ownerByShardAndConfig = new HashMap<>();
     private final Map<Integer, Map<Long, Long>> hashes = new HashMap<>();
     private ShardMap latestMap;
+    private long migrationNumber = 1;
     private long configurationCount;
     private long completedMigrations;
     private Runnable changeListener = () -> {};
@@ -181,6 +186,10 @@ final class ClusterInvariantChecker {
                 latestMap.number());
         if (map.number() > latestMap.number()) {
             configurationCount += map.number() - latestMap.number();
+        }
+        long newMigrationNumber = controller.desiredMembership().migrations().numberOr(map.number());
+        if (newMigrationNumber > migrationNumber) {
+            migrationNumber = newMigrationNumber;
             checkMigrationsFinished(map);
         }
         for (int shard = 0; shard < shardCount; shard++) {
@@ -213,7 +222,7 @@ final class ClusterInvariantChecker {
                 });
     }
 
-    /** Checks that all migrations of earlier configurations have finished when a new configuration starts. */
+    /** Checks that all migrations of earlier configurations have ended when a new one may move shards. */
     private void checkMigrationsFinished(ShardMap map) {
         for (int shard = 0; shard < shardCount; shard++) {
             int owner = map.shardGroups()[shard];
@@ -245,6 +254,28 @@ final class ClusterInvariantChecker {
                 server.nodeId(),
                 groupId,
                 applied);
+    }
+
+    /** Checks that a replica in a settled cluster has no recorded changes, and no rows of a shard that it does not serve. */
+    static void checkNoRowsAreLeftOver(SimServer server, int groupId) {
+        List<String> dataTables = List.of("kv", "sessions", "ends");
+        for (String name : Stream.concat(dataTables.stream(), Stream.of("changes", "touched"))
+                .toList()) {
+            Set<Integer> shardIds = new TreeSet<>();
+            server.storage().groupTables(groupId).table(name).scan(new byte[0], Integer.MAX_VALUE, (key, row) -> {
+                shardIds.add((key[0] & 0xff) << 8 | key[1] & 0xff);
+                return true;
+            });
+            shardIds.removeIf(id -> dataTables.contains(name)
+                    && server.core().stateMachine(groupId).servesShard(id));
+            RuleViolationException.throwUnless(
+                    shardIds.isEmpty(),
+                    ClusterRule.NO_LEFTOVERS,
+                    "group %d has rows of shards %s in the table %s",
+                    groupId,
+                    shardIds,
+                    name);
+        }
     }
 
     /** Counts the rows of a shard by scanning the given replica. Returns 0 if the replica does not serve the shard. */

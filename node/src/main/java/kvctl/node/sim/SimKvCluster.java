@@ -460,6 +460,11 @@ public final class SimKvCluster {
         return admin.kv().admin().reconfigureAsync(change, 0, false);
     }
 
+    /** Requests once that the migrations of a configuration be cancelled. */
+    CompletableFuture<?> cancelMigrations(long number) {
+        return admin.kv().admin().cancelMigrationsAsync(number);
+    }
+
     // --- final checks ---
 
     /**
@@ -534,7 +539,7 @@ public final class SimKvCluster {
             }
             KvStateMachine machine = core.stateMachine(group.groupId());
             for (ShardState shard : machine.shardStates()) {
-                if (shard.status() != ShardState.Status.SERVING) {
+                if (shard.status() != ShardState.Status.SERVING || shard.isDeleting()) {
                     return false;
                 }
             }
@@ -559,6 +564,8 @@ public final class SimKvCluster {
         ShardMap map = shardMap();
         for (ShardMap.Group group : map.dataGroups()) {
             KvStateMachine machine = servers.get(group.nodeIds().get(0)).core().stateMachine(group.groupId());
+            ClusterInvariantChecker.checkNoRowsAreLeftOver(
+                    servers.get(group.nodeIds().get(0)), group.groupId());
             for (int shard = 0; shard < map.shardGroups().length; shard++) {
                 boolean owned = map.shardGroups()[shard] == group.groupId();
                 RuleViolationException.throwUnless(

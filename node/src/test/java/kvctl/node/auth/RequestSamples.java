@@ -57,6 +57,7 @@ public final class RequestSamples {
             new Request.Restore(TAG, 0, 1, List.of()),
             new Request.Reconfigure(1, 1, 0, false, CHANGE),
             new Request.SteerMoves(true, 0),
+            new Request.CancelMigrations(7),
             new Request.TransferLeadership(1, 2),
             new Request.Campaign(1),
             new Request.InjectFault("f1", "", List.of(), 0, 0),

@@ -9,6 +9,7 @@ import kvctl.node.control.ControlMessage;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.JvmMemory;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Change;
 import kvctl.protocol.Hello;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.Request;
@@ -172,5 +173,24 @@ class ShardFormatUpgradePolicyTest {
         peer = PeerRelease.NEVER_CONNECTED;
         assertThat(send(new Request.SteerMoves(null, -1, null, 0))).isInstanceOf(Response.Ok.class);
         assertThat(core.shardMap().steering().controlsPhases()).isFalse();
+    }
+
+    @Test
+    void migrationsAreAmendedUnlessANodeIsKnownToRunAnOlderRelease() {
+        Change join = new Change.Join(List.of(new Change.NewGroup("g2", List.of(1), 1)));
+        Request addNode = new Request.Reconfigure(1, 2, 0, false, new Change.AddNode("n2", "localhost", 1));
+        startNodeCore();
+        send(new Request.SteerMoves(true, -1));
+        send(new Request.Reconfigure(1, 1, 0, false, join));
+
+        peer = PeerRelease.OLDER;
+        assertThat(List.of(send(addNode), send(new Request.CancelMigrations(2))))
+                .allMatch(reply -> reply.toString().contains("runs an older release"));
+        assertThat(core.shardMap().moves()).isOne();
+
+        peer = PeerRelease.NEVER_CONNECTED;
+        assertThat(send(addNode)).isInstanceOf(Response.Reconfigured.class);
+        assertThat(send(new Request.CancelMigrations(2))).isInstanceOf(Response.Ok.class);
+        assertThat(core.shardMap().group("g2")).isNull();
     }
 }

@@ -64,7 +64,7 @@ class CommandEncodingTest {
         assertThat(hex.formatHex(MigrationCommand.encodeDropCommand(300, 7))).isEqualTo("08" + "ac02" + "07");
         assertThat(MigrationCommand.matchesOpcode(WriteCommand.encode(WRITES.get(3), SHARD)))
                 .isFalse();
-        assertThat(MigrationCommand.matchesOpcode(new byte[] {9})).isFalse();
+        assertThat(MigrationCommand.matchesOpcode(new byte[] {12})).isFalse();
     }
 
     @Test

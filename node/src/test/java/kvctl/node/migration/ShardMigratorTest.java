@@ -11,6 +11,7 @@ import java.util.stream.IntStream;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.ControllerFixture;
+import kvctl.node.controller.MigrationAmendment;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.kv.command.WriteCommand;
@@ -46,6 +47,11 @@ class ShardMigratorTest {
 
     private final class SingleLocalGroup implements ShardMigrator.LocalReplicas {
         private final DiskSpaceTracker diskWatermarks = new DiskSpaceTracker(1, (to, message) -> {});
+
+        @Override
+        public MigrationAmendment migrationAmendment() {
+            return MigrationAmendment.NONE;
+        }
 
         @Override
         public DiskSpaceTracker diskWatermarks() {

@@ -14,6 +14,7 @@ import java.util.TreeSet;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.DesiredMembership;
+import kvctl.node.controller.MigrationAmendment;
 import kvctl.node.controller.ReplicaAssignment;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.loop.InboundMessage;
@@ -59,13 +60,18 @@ class PeerCodecTest {
                 new ControlMessage.ShardMapUpdate(
                         Topology.defaults("demo", 5, 3, 7101).shardMap(), DesiredMembership.INITIAL),
                 new ControlMessage.ShardMapUpdate(
-                        Topology.defaults("demo", 5, 3, 7101).shardMap(), sampleMembership()),
+                        Topology.defaults("demo", 5, 3, 7101).shardMap(),
+                        sampleMembership("a", MigrationAmendment.NONE)),
+                new ControlMessage.ShardMapUpdate(
+                        Topology.defaults("demo", 5, 3, 7101).shardMap(),
+                        sampleMembership("", new MigrationAmendment(3, true, List.of(7, 2)))),
                 new ControlMessage.MembershipChangeReport(3, MAX_LONG, 5),
                 new ControlMessage.DiskLossReport(3, MAX_LONG, 5),
                 new ControlMessage.ShardChunkRequest(7, MAX_LONG, 1, Integer.MAX_VALUE, 2, new byte[] {1, 2}),
                 new ControlMessage.ShardChunkResponse(7, 3, 1, 2, true, null),
                 new ControlMessage.ShardChunkResponse(7, 3, 1, 2, false, KvStateMachine.createEmptyShardChunk(7, 3)),
                 new ControlMessage.ShardMigrationReport(4095, 9, 3),
+                new ControlMessage.ShardCancellationReport(4095, 9, 2, 3),
                 new ControlMessage.LinkProbe(MAX_LONG),
                 new ControlMessage.PlacementPoll(-5, List.of(2), true),
                 new ControlMessage.PlacementReport(
@@ -100,15 +106,16 @@ class PeerCodecTest {
                 new ControlMessage.FreeSpaceReport(DiskSpaceTracker.Level.LITTLE));
     }
 
-    private static DesiredMembership sampleMembership() {
+    private static DesiredMembership sampleMembership(String zone, MigrationAmendment amendment) {
         Members.Member three = new Members.Member(3, 0);
         Members.Member other = new Members.Member(3, 77);
         ReplicaAssignment replicas = new ReplicaAssignment(List.of(1, 2, 3), List.of(other), List.of(three), 77, false);
         return new DesiredMembership(
                 new TreeMap<>(Map.of(2, replicas)),
-                new TreeMap<>(Map.of(6, new ShardMap.Node(6, "n6", "::1", 7106, "a"))),
+                new TreeMap<>(Map.of(6, new ShardMap.Node(6, "n6", "::1", 7106, zone))),
                 new TreeSet<>(Set.of(4)),
-                new TreeMap<>(Map.of(3, MAX_LONG)));
+                new TreeMap<>(Map.of(3, MAX_LONG)),
+                amendment);
     }
 
     private static byte[] encode(List<Message> messages) {

@@ -40,7 +40,9 @@ public class BadNodeScenarioTest {
     public static void runForMutants() {
         new BadNodeScenarioTest().G13_handedOverShardIsFoundWhileItsSourceIsDown(false);
         new BadNodeScenarioTest().M14_slowNodeGetsNoLeadershipBack();
-        new BadNodeScenarioTest().D12_leaderWithFullLogsDoesNotWaitForAFollowerWithAFullDisk();
+        new BadNodeScenarioTest().D12_leaderWithFullLogsDoesNotWaitForABadFollower("disk n3 full");
+        new BadNodeScenarioTest().D12_leaderWithFullLogsDoesNotWaitForABadFollower("disk n3 slow 700ms");
+        new BadNodeScenarioTest().M17_migrationLeavesASlowFollowerOfItsSource();
         new BadNodeScenarioTest().M17_noDiskIsSlowWhileAllChangeTogether();
     }
 
@@ -215,11 +217,15 @@ public class BadNodeScenarioTest {
         assertThat(log).noneMatch(line -> line.contains("over to n1"));
     }
 
-    @Test
-    void D12_leaderWithFullLogsDoesNotWaitForAFollowerWithAFullDisk() {
+    @ParameterizedTest
+    @ValueSource(strings = {"disk n3 full", "disk n3 slow 700ms"})
+    void D12_leaderWithFullLogsDoesNotWaitForABadFollower(String rule) {
         SimLimits usual = SimLimits.production(SimLimits.DEFAULT_MIGRATION);
         startWithLeaderN1();
-        inject("disk n3 full");
+        inject(rule);
+        if (rule.contains("slow")) {
+            writeFor(admin, PROMISED_MS);
+        }
         byte[] value = new byte[100_000];
         for (long bytes = 0; bytes < 2 * usual.core().fullLogBytes(); bytes += value.length) {
             CompletableFuture<?> put = admin.putAsync(KEY, value);
@@ -228,6 +234,23 @@ public class BadNodeScenarioTest {
         }
 
         assertNormalSpeed(admin);
+    }
+
+    /** The chunks are small, so that their number determines the time. The target at first reaches only n1. */
+    @Test
+    void M17_migrationLeavesASlowFollowerOfItsSource() {
+        start("nodes: 4\nshards: 1\ncontroller: [n4]\ngroups: {g1: [n1, n2, n3], g2: [n4]}");
+        for (int i = 0; i < 150; i++) {
+            cluster.await(admin.putAsync(toLatin1Bytes("key" + i), new byte[60_000]), PROMISED_MS);
+        }
+        inject("delay n1-* 100ms; delay n1-n4 100ms; cut n4-*");
+        cluster.runFor(PROMISED_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(0, "g2"), PROMISED_MS);
+        cluster.runFor(2_000);
+        inject("delay n1-* 100ms; delay n1-n4 100ms");
+        cluster.runFor(5_000);
+
+        assertThat(cluster.shardMap().moves()).isZero();
     }
 
     @Test

@@ -25,7 +25,11 @@ public enum CodeProbe {
     FLUSH_SPLIT_BY_VIEW("a flush pauses at the end of an open view"),
     COUNT_SAMPLED("a key count is estimated from a sample"),
     FLUSH_OVERTAKES_LOOKUP("a flush overtakes the lookups for a key count"),
-    UNSYNCED_FLUSH_LOST("a crash loses table writes that were not synced");
+    UNSYNCED_FLUSH_LOST("a crash loses table writes that were not synced"),
+    CANCELLED_BEFORE_COPY("a migration is cancelled before its copy begins"),
+    CANCELLED_DURING_COPY("a migration is cancelled during its copy"),
+    SHARD_UNFROZEN("a migration is cancelled after its freeze"),
+    CANCELLED_TOO_LATE("a cancelled migration has already handed its shard over");
 
     private static final ThreadLocal<Set<CodeProbe>> HITS = new ThreadLocal<>();
 

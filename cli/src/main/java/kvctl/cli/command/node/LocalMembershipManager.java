@@ -235,6 +235,11 @@ final class LocalMembershipManager {
             String remedy = text.remedyHint(blocked);
             shell.printInfo(text.describeUnavailable(blocked) + " Replicas move only with a majority."
                     + (remedy == null ? "" : " " + remedy));
+            blocked.stream()
+                    .filter(group -> !group.isController()
+                            && diagnosis.shards().stream().noneMatch(shard -> group.equals(shard.owner())))
+                    .forEach(group -> shell.printInfo(group.name() + " has no shards, so "
+                            + text.quoteCommand("leave " + group.name()) + " can remove it instead."));
             return true;
         }
         List<String> unresponsive = diagnosis.groups().stream()

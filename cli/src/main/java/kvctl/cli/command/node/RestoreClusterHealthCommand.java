@@ -41,7 +41,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "mend",
         header = "Remove all faults, resume paused nodes and start stopped ones.",
-        description = "%nReturns when the cluster is healthy. It also ends 'migrate pause --at' and 'migrate slow'."
+        description = "%nReturns when the cluster is healthy. It also ends 'migrate pause' and 'migrate slow'."
                 + " Keys and groups are not changed. Nodes on"
                 + " other machines can't be resumed or started from here; only their faults are removed.",
         footer = {
@@ -176,7 +176,7 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
         }
     }
 
-    /** Ends a pause in a migration phase and the delay of phases, because both can keep a shard frozen. */
+    /** Ends any pause of the migrations, and the delay of their phases. */
     private void releaseMigrations(List<CompletedRepair> repairs) {
         ShardMap.Steering settings;
         try {
@@ -184,12 +184,11 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
         } catch (KvException | UserException e) {
             return; // The health check that follows reports an unreachable cluster.
         }
-        if (settings.controlsPhases()) {
+        if (settings.paused() || settings.controlsPhases()) {
             shell.connection()
                     .admin()
                     .updateMigrationSettings(
-                            "mend",
-                            new Request.SteerMoves(settings.paused(), -1, null, settings.phaseDelayMs() > 0 ? 0 : -1));
+                            "mend", new Request.SteerMoves(false, -1, null, settings.phaseDelayMs() > 0 ? 0 : -1));
             repairs.add(new CompletedRepair("migrations", "resumed", null));
         }
     }

@@ -6,6 +6,8 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Change;
+import kvctl.protocol.Configuration;
+import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -18,7 +20,8 @@ import picocli.CommandLine.Parameters;
         header = "Remove a group; its shards move to the other groups first.",
         description =
                 "%nThe group serves its shards until the last one has moved. Its nodes stay in the cluster; if they "
-                        + "have no other group, they can be stopped. The last group with shards can't leave.",
+                        + "have no other group, they can be stopped. The last group with shards can't leave."
+                        + " If the group is still joining, that join is cancelled first.",
         footer = {
             "  Remove group g3:",
             "    kvctl leave g3",
@@ -72,7 +75,34 @@ public final class LeaveGroupCommand implements Callable<Integer> {
             }
             requireDataGroup(map, name);
         }
+        if (map.moves() > 0
+                && !runner.isPlanOnly()
+                && !runner.hasExpectedConfigNumberOption()
+                && isAnyJoining(map, names)) {
+            runner.validateOptions();
+            CancelMigrationsCommand.cancelAndReport(shell, map);
+            Configuration current =
+                    shell.connection().admin().fetchShardConfiguration(0).configuration();
+            List<String> remaining =
+                    names.stream().filter(name -> current.group(name) != null).toList();
+            return remaining.isEmpty() ? runner.reportCancellation(shell, "leave", current) : submit(remaining);
+        }
+        return submit(names);
+    }
+
+    private int submit(List<String> names) {
         return runner.submit(shell, "leave", String.join(" ", names), new Change.Leave(names), skipQuorumCheck.yes);
+    }
+
+    /** Returns whether one of the groups is missing from the last configuration whose migrations have ended. */
+    private boolean isAnyJoining(ShardMap map, List<String> names) {
+        for (long number = map.number() - 1; number > 0; number--) {
+            Response.ConfigurationReply earlier = shell.connection().admin().fetchShardConfiguration(number);
+            if (earlier.movesLeft() == 0) {
+                return names.stream().anyMatch(name -> earlier.configuration().group(name) == null);
+            }
+        }
+        return false;
     }
 
     /**

@@ -19,12 +19,13 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The {@code migrate} command, whose subcommands pause, resume, slow down and throttle all shard migrations. */
+/** The {@code migrate} command, whose subcommands pause, resume, slow down, throttle and cancel shard migrations. */
 @Command(
         name = "migrate",
-        header = "Pause, resume, slow down or throttle shard migrations.",
-        description = "%nThis applies to all migrations, including those of later changes, until you change it again."
-                + " It starts no migration; to move a shard, use 'move'.",
+        header = "Pause, resume, slow down, throttle or cancel shard migrations.",
+        description =
+                "%nA setting applies to all migrations, including those of later changes, until you change it again."
+                        + " It starts no migration; to move a shard, use 'move'.",
         footer = {
             "  Pause all migrations:",
             "    kvctl migrate pause",
@@ -56,12 +57,11 @@ public final class MigrationControlCommand {
     @Command(
             name = "pause",
             header = "Pause all migrations until 'migrate resume'.",
-            description =
-                    "%nA shard that is frozen still completes its migration, because no group serves it at that"
-                            + " moment. With --at, migrations instead run until they are in that phase, and stay there. A pause at"
-                            + " freeze blocks the clients of the frozen shards. 'migrate resume' and 'mend' end a pause with --at.",
+            description = "%nA shard that is frozen still completes its migration, because no group serves it at that"
+                    + " moment. With --at, migrations instead run until they are in that phase, and stay there. A pause at"
+                    + " freeze blocks the clients of the frozen shards. 'migrate resume' and 'mend' end either pause.",
             footer = {
-                "  Pause all migrations, which cannot be canceled or aborted, only moved back afterwards:",
+                "  Pause all migrations:",
                 "    kvctl migrate pause",
                 "  Stop each migration just before its shard is frozen:",
                 "    kvctl migrate pause --at catch-up"

@@ -20,6 +20,8 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,7 +85,33 @@ final class MigrationProgress {
             return remaining == 0;
         });
         display.eraseLine();
+        requireNotCancelled();
         return Durations.format((shell.clock().nowNs() - startNs) / 1_000_000);
+    }
+
+    /** A source that has kept a shard serves it under this configuration's number, unlike one that has got it back. */
+    private void requireNotCancelled() {
+        if (shell.connection()
+                        .admin()
+                        .fetchShardConfiguration(0)
+                        .configuration()
+                        .number()
+                <= configurationNumber) {
+            return;
+        }
+        ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
+        long kept = moves.stream()
+                .map(move -> view.statusInGroup(move.shardId(), move.fromGroupId()))
+                .filter(status ->
+                        status != null && status.state().equals("serving") && status.number() == configurationNumber)
+                .count();
+        if (kept > 0) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "The change was cancelled: " + kept + " of " + ReconfigurationRunner.formatShardCount(moves.size())
+                            + " did not move.",
+                    "kvctl query");
+        }
     }
 
     /**

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Checks, before a configuration change is submitted, that the source and target groups of its migrations have a
- * quorum. A group without a quorum can neither send nor receive shards, and the controller rejects every other change
- * until those shards have migrated.
+ * quorum. A group without a quorum can neither send nor receive shards, and the controller rejects further moves of shards
+ * until the migrations have finished or are cancelled.
  */
 final class QuorumPrecheck {
     private static final long POLL_INTERVAL_MS = 100;
@@ -56,8 +56,7 @@ final class QuorumPrecheck {
             DiagnosisText text = shell.describe(diagnosis);
             throw new UserException(
                     ExitCode.UNSAFE,
-                    "Not changed. " + text.describeUnavailable(unavailable)
-                            + " The shards could not move, which would block all later changes.",
+                    "Not changed. " + text.describeUnavailable(unavailable) + " The shards could not move.",
                     suggestRemedy(text, unavailable) + "--yes makes the change anyway");
         }
     }

@@ -177,7 +177,15 @@ final class ReconfigurationRunner {
         return expectedNumber != null;
     }
 
-    private void validateOptions() {
+    /** Reports for scripts that a cancellation has made the requested change. */
+    int reportCancellation(Shell shell, String commandName, Configuration current) {
+        if (!shell.isTableOutput()) {
+            printCommittedChange(shell, commandName, new Response.Reconfigured(current, current, ""), false);
+        }
+        return 0;
+    }
+
+    void validateOptions() {
         if (vnodes != null) {
             vnodes.validate(plan);
         }
@@ -246,6 +254,12 @@ final class ReconfigurationRunner {
         }
         if (!moves.isEmpty() && !waits(shell)) {
             printWrapped(shell, "'" + prefix + "migrations' shows the progress.");
+            if (!result.before().groups().isEmpty()
+                    && result.after().groups().size()
+                            <= result.before().groups().size()) {
+                // Unlike 'leave', the commands below are refused while shards move.
+                shell.console().println("undo: " + prefix + "migrate cancel");
+            }
         }
         text.undoCommands().forEach(command -> shell.console().println("undo: " + prefix + command));
     }
@@ -268,7 +282,7 @@ final class ReconfigurationRunner {
         }
     }
 
-    private static void printWrapped(Shell shell, String text) {
+    static void printWrapped(Shell shell, String text) {
         shell.console().println(MessageWrapper.wrap(shell.console(), text, 0));
         shell.console().flush();
     }

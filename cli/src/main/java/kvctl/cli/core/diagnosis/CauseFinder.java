@@ -207,10 +207,16 @@ public final class CauseFinder {
                 .values()) {
             ShardDiagnosis first = shards.get(0);
             String obstacle = findObstacle(first);
-            causes.add(Cause.of("The move of " + DiagnosisText.shardNames(shards)
+            Cause cause = Cause.of("The move of " + DiagnosisText.shardNames(shards)
                     + (first.owner() == null ? "" : " from " + first.owner().name()) + " to "
                     + first.target().name()
-                    + (obstacle == null ? " has not finished." : " can't finish, because " + obstacle + ".")));
+                    + (obstacle == null ? " has not finished." : " can't finish, because " + obstacle + "."));
+            boolean isCancellable = first.target().needsRepair()
+                    && shards.stream().allMatch(ShardDiagnosis::isServedByOwner)
+                    && first.owner().state() == State.AVAILABLE
+                    && diagnosis.group(ShardMap.CONTROLLER).state() == State.AVAILABLE;
+            causes.add(
+                    isCancellable ? cause.withAdvice(text.quoteCommand("migrate cancel") + " takes it back.") : cause);
         }
         if (diagnosis.areMovesPaused()) {
             MigrationPhase phase = diagnosis.map().steering().pauseAt();

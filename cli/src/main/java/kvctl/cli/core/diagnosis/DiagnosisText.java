@@ -253,14 +253,15 @@ public final class DiagnosisText {
     // --- helpers ---
 
     static String shardNames(List<ShardDiagnosis> shards) {
-        return shards.size() > MAX_LISTED_NAMES
-                ? shards.size() + " shards"
-                : Words.pluralize(shards.size(), "shard") + " "
-                        + list(
-                                shards.stream()
-                                        .map(shard -> Integer.toString(shard.shardId()))
-                                        .toList(),
-                                "and");
+        return shardNumbers(shards.stream().map(ShardDiagnosis::shardId).toList());
+    }
+
+    /** Lists shards as in {@code shards 1 and 2}, or counts them if there are many. */
+    public static String shardNumbers(List<Integer> ids) {
+        return ids.size() > MAX_LISTED_NAMES
+                ? ids.size() + " shards"
+                : Words.pluralize(ids.size(), "shard") + " "
+                        + list(ids.stream().map(String::valueOf).toList(), "and");
     }
 
     static String groupNames(List<GroupDiagnosis> groups) {

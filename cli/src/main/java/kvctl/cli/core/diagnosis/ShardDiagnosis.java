@@ -51,6 +51,11 @@ public record ShardDiagnosis(
                 shardId, isHandedOver || mayBeHandedOver ? target : server, owner, target, isHandedOver);
     }
 
+    /** Returns whether the shard has not been frozen, so that its move can be cancelled without its target. */
+    public boolean isServedByOwner() {
+        return owner != null && owner.equals(server);
+    }
+
     public boolean isFrozen() {
         return server == null && owner != null;
     }

@@ -111,8 +111,8 @@ public final class ClusterAdmin {
     }
 
     /**
-     * Waits for shard and replica migrations, until {@code isEnough} accepts the number of pending migrations or the
-     * timeout expires.
+     * Waits for the moves of replicas, and of the shards that the latest change has reassigned, until {@code isEnough}
+     * accepts their number or the timeout expires.
      *
      * @return the number of migrations that are still pending
      */
@@ -129,13 +129,15 @@ public final class ClusterAdmin {
         }
     }
 
-    /**
-     * Returns the number of shards and groups that are migrating in the latest configuration. Returns 1 while the
-     * controller is unavailable, because its own replicas may be migrating.
-     */
+    /** Returns 1 while the controller is unavailable, because its own replicas may be migrating. */
     private int countPendingMigrations() {
         try {
-            return fetchShardConfiguration(0).movesLeft();
+            Response.ConfigurationReply latest = fetchShardConfiguration(0);
+            long number = latest.configuration().number();
+            // An earlier configuration reports only its shards, for which a later change of replicas need not wait.
+            return latest.movesLeft() == 0 || number == 1
+                    ? latest.movesLeft()
+                    : latest.movesLeft() - fetchShardConfiguration(number - 1).movesLeft();
         } catch (KvException e) {
             if (e.code().retryable()) {
                 return 1;
@@ -171,6 +173,14 @@ public final class ClusterAdmin {
             }
             throw e;
         }
+    }
+
+    /** Starts to cancel the migrations that are in progress in the configuration with the given number. */
+    public void cancelMigrations(long number) {
+        connection.invalidateShardMap();
+        connection.runTrackingInFlightWrite(
+                "migrate cancel", "kvctl migrations", () -> awaitController(admin().cancelMigrationsAsync(number)));
+        shell.errorReporter().setMayHaveTakenEffect(true);
     }
 
     /** Changes the migration settings in the controller. */

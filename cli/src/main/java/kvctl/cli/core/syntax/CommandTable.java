@@ -172,6 +172,7 @@ public final class CommandTable {
               resume      moves    reconfiguration command.shard.MigrationControlCommand$ResumeMigrationsCommand plain
               slow        moves    reconfiguration command.shard.MigrationControlCommand$SlowMigrationsCommand plain
               throttle    moves    reconfiguration command.shard.MigrationControlCommand$ThrottleMigrationsCommand plain
+              cancel      moves    reconfiguration command.shard.CancelMigrationsCommand plain
             migrations    reads    read            command.shard.ListMigrationsCommand*
             = operations care : backups, checkpoints, topology files and deployment
             backup        reads    save            command.backup.BackupCommand*

@@ -130,13 +130,13 @@ final class ShardedCommandRunner extends SimulatedCommandRunner {
     PendingCommand finishRepair(long timeoutMs) {
         ShardMap.Steering settings = cluster.shardMap().steering();
         PendingCommand becomeHealthy = super.finishRepair(timeoutMs);
-        if (!settings.controlsPhases()) {
+        if (!settings.paused() && !settings.controlsPhases()) {
             return becomeHealthy;
         }
         PendingCommand release = toPendingCommand(mainClient
                 .during(Duration.ofMillis(timeoutMs))
                 .admin()
-                .updateMigrationSettingsAsync(new Request.SteerMoves(settings.paused(), -1, null, 0))
+                .updateMigrationSettingsAsync(new Request.SteerMoves(false, -1, null, 0))
                 .thenApply(result -> SUCCESS));
         return () -> {
             CommandResult released = release.poll();

@@ -37,7 +37,13 @@ public record MigrationCommand(
         /** Stores a chunk of the shard in the target group. */
         INSTALL,
         /** Deletes the migrated rows from the source group. */
-        DROP
+        DROP,
+        /** Makes the source group keep a shard that it has not frozen, and deletes its recorded changes. */
+        CANCEL,
+        /** Makes the target group refuse all further chunks, and deletes its partial copy. */
+        DISCARD,
+        /** Acts like CANCEL, also on a frozen shard. It may be proposed only after the target has committed DISCARD. */
+        UNFREEZE
     }
 
     /**

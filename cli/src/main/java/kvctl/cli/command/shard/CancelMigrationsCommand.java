@@ -1,0 +1,166 @@
+package kvctl.cli.command.shard;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.ShardDiagnosis;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.view.ClusterView;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+
+/** The {@code migrate cancel} command, which takes back the unfinished part of a join, a leave or a move. */
+@Command(
+        name = "cancel",
+        header = "Cancel the migrations in progress; their shards stay where they were.",
+        description = "%nShards that have already moved stay in their new group. A group that was joining or leaving"
+                + " remains only if it has a shard. The target group may be lost, unless the shard is already frozen."
+                + " If a shard is still undecided after --timeout, the exit code is 7, and the cancellation continues.",
+        footer = {"  Abort a join, leave or move that is stuck:", "    kvctl migrate cancel"})
+final class CancelMigrationsCommand implements Callable<Integer> {
+    private static final long POLL_INTERVAL_MS = 50;
+
+    /** What has become of a migration. Scripts see the names in lower case. */
+    private enum Outcome {
+        CANCELLED,
+        FINISHED,
+        PENDING
+    }
+
+    private record ShardOutcome(int shardId, String source, String target, Outcome outcome) {}
+
+    private final Shell shell;
+    private final List<ShardOutcome> outcomes = new ArrayList<>();
+    private final List<String> sentences = new ArrayList<>();
+
+    CancelMigrationsCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        cancel(shell.connection().admin().awaitLatestShardMap(shell.settings().requestTimeoutMs()));
+        if (shell.isTableOutput()) {
+            printSentences();
+        } else {
+            try (RowWriter rows = shell.openRowWriter(
+                    "migrate-cancel",
+                    Column.ofInteger("shard"),
+                    Column.ofText("from"),
+                    Column.ofText("to"),
+                    Column.ofText("outcome"))) {
+                outcomes.forEach(each -> rows.writeRow(
+                        each.shardId(),
+                        each.source(),
+                        each.target(),
+                        each.outcome().name().toLowerCase(Locale.ROOT)));
+            }
+        }
+        requireNonePending();
+        return 0;
+    }
+
+    /** Cancels the migrations of a shard map on behalf of another command, which writes its own result for scripts. */
+    static void cancelAndReport(Shell shell, ShardMap map) {
+        CancelMigrationsCommand command = new CancelMigrationsCommand(shell);
+        command.cancel(map);
+        command.printSentences();
+        command.requireNonePending();
+    }
+
+    private void cancel(ShardMap before) {
+        outcomes.clear();
+        sentences.clear();
+        if (before.moves() == 0) {
+            sentences.add("No shard is moving; nothing changed.");
+            return;
+        }
+        shell.connection().admin().cancelMigrations(before.number());
+        ShardMap after = shell.pollUntil(
+                Math.max(ClusterView.ELECTION_WAIT_MS, shell.settings().requestTimeoutMs()),
+                POLL_INTERVAL_MS,
+                shell.connection()::fetchShardMap,
+                map -> map.revision() > before.revision()
+                        && compare(before, map).stream().noneMatch(each -> each.outcome() == Outcome.PENDING));
+        outcomes.addAll(compare(before, after));
+        DiagnosisText.groupBy(
+                        outcomes,
+                        each -> each.outcome() == Outcome.PENDING
+                                ? null
+                                : List.of(each.outcome(), each.source(), each.target()))
+                .values()
+                .forEach(same -> sentences.add(describe(same)));
+        before.dataGroups().stream()
+                .filter(group -> after.group(group.groupId()) == null)
+                .forEach(group -> sentences.add(group.name() + " has no shards, and is no longer in the cluster."));
+    }
+
+    private static List<ShardOutcome> compare(ShardMap before, ShardMap after) {
+        List<ShardOutcome> result = new ArrayList<>();
+        for (int shard = 0; shard < before.movingTo().length; shard++) {
+            if (before.taker(shard) != null && before.owner(shard) != null) {
+                Outcome outcome = after.shardGroups()[shard] != before.shardGroups()[shard]
+                        ? Outcome.FINISHED
+                        : after.movingTo()[shard] == before.movingTo()[shard] ? Outcome.PENDING : Outcome.CANCELLED;
+                result.add(new ShardOutcome(
+                        shard, before.owner(shard).name(), before.taker(shard).name(), outcome));
+            }
+        }
+        return result;
+    }
+
+    private static String shardNames(List<ShardOutcome> shards) {
+        return DiagnosisText.shardNumbers(
+                shards.stream().map(ShardOutcome::shardId).toList());
+    }
+
+    private static String describe(List<ShardOutcome> same) {
+        ShardOutcome first = same.get(0);
+        return first.outcome() == Outcome.CANCELLED
+                ? "Cancelled the move of " + shardNames(same) + " from " + first.source() + " to " + first.target()
+                        + "."
+                : "It was too late for " + shardNames(same) + " of " + first.source() + ", which " + first.target()
+                        + " already serves.";
+    }
+
+    private void printSentences() {
+        sentences.forEach(
+                shell.isTableOutput() ? text -> ReconfigurationRunner.printWrapped(shell, text) : shell::printInfo);
+    }
+
+    private void requireNonePending() {
+        List<ShardOutcome> pending = outcomes.stream()
+                .filter(each -> each.outcome() == Outcome.PENDING)
+                .toList();
+        if (pending.isEmpty()) {
+            return;
+        }
+        Diagnosis diagnosis = shell.connection().diagnose();
+        DiagnosisText text = shell.describe(diagnosis);
+        List<ShardDiagnosis> shards = pending.stream()
+                .map(each -> diagnosis.shards().get(each.shardId()))
+                .toList();
+        List<GroupDiagnosis> broken = shards.stream()
+                .flatMap(shard -> Stream.of(shard.owner(), shard.isServedByOwner() ? null : shard.target()))
+                .filter(group -> group != null && group.needsRepair())
+                .distinct()
+                .toList();
+        boolean needsTarget = shards.stream().anyMatch(shard -> !shard.isServedByOwner());
+        throw new UserException(
+                ExitCode.CONFLICT,
+                "The move of " + shardNames(pending) + " is not cancelled yet."
+                        + (needsTarget ? " After the freeze, only the target knows whether it has taken over." : "")
+                        + (broken.isEmpty() ? "" : " " + text.describeUnavailable(broken)),
+                (broken.isEmpty() ? "" : QuorumPrecheck.suggestRemedy(text, broken))
+                        + "The cancellation continues; kvctl migrations shows it.");
+    }
+}

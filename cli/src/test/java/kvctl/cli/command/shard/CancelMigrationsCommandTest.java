@@ -1,0 +1,211 @@
+package kvctl.cli.command.shard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import kvctl.TestSet;
+import kvctl.cli.SimulatedShell;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.client.KvClient;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.protocol.MigrationPhase;
+import kvctl.protocol.Placement;
+import kvctl.protocol.ShardMap;
+import kvctl.sim.SeedRange;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Runs the commands that take a change back on a simulated cluster, whose controller and g1 are on n1 to n3. */
+class CancelMigrationsCommandTest {
+    private static final int NODES = 7;
+    private static final int KEYS = 30;
+
+    @TempDir
+    Path home;
+
+    private SimulatedShell kvctl;
+
+    @AfterEach
+    void close() {
+        kvctl.close();
+    }
+
+    private void start(long seed, Placement placement) {
+        kvctl = SimulatedShell.withPlacement(seed, NODES, placement, home);
+        IntStream.range(0, KEYS).forEach(i -> run("put key" + i + " value" + i));
+    }
+
+    private String run(String... lines) {
+        String out = "";
+        for (String line : lines) {
+            out = kvctl.run(line).assertSuccess().out();
+        }
+        return out;
+    }
+
+    static Stream<Arguments> changesAndPlacements() {
+        return Stream.of("join g3 n5 n6 n7", "leave g1", "move 0 OTHER")
+                .flatMap(change -> Stream.of(Placement.BALANCED, new Placement(Placement.DEFAULT_VNODES))
+                        .map(placement -> Arguments.of(change, placement)));
+    }
+
+    private String resolve(String change) {
+        return change.replace("OTHER", kvctl.diagnose().map().owner(0).name().equals("g1") ? "g2" : "g1");
+    }
+
+    @ParameterizedTest
+    @MethodSource("changesAndPlacements")
+    void undoLinesOfAFrozenChangeRestoreTheConfiguration(String change, Placement placement) {
+        start(1, placement);
+        String before = run("join g2 n4 n5 n6 --wait", "query");
+        String out = run("migrate pause --at freeze", resolve(change) + " -o table");
+        kvctl.cluster().runFor(2_000);
+        assertThat(kvctl.run("join g9 n1").assertExitCode(7).err()).contains("migrate resume", "migrate cancel");
+
+        out.lines()
+                .filter(line -> line.startsWith("undo: "))
+                .forEach(line -> run(line.replaceFirst("undo: kvctl -c \\S+ ", "")));
+
+        assertThat(run("query")).isEqualTo(before);
+        kvctl.cluster().awaitQuiescenceAndVerify();
+    }
+
+    @Test
+    void finishedShardsStayAndKeepTheirGroup() {
+        start(1, Placement.BALANCED);
+        run("migrate slow 1s", "join g2 n4 n5 n6", "sleep 3800ms");
+
+        assertThat(run("migrate cancel")).contains("g1\tg2\tfinished", "g1\tg2\tcancelled");
+        assertThat(run("query")).contains("g2\t1\tn4 n5 n6\t2\t6-7");
+        assertThat(run("migrate cancel -o table")).contains("No shard is moving");
+    }
+
+    @Test
+    void frozenShardWithALostTargetIsExplained() {
+        start(1, Placement.BALANCED);
+        run("migrate pause --at freeze", "join g2 n4", "sleep 3s", "kill n4");
+
+        SimulatedShell.CommandResult result = kvctl.run("migrate cancel").assertExitCode(7);
+
+        assertThat(result.out()).contains("cancelled", "pending");
+        assertThat(result.err()).contains("After the freeze", "g2 has no majority", "start n4");
+        assertThat(run("start n4", "wait migrated", "query")).doesNotContain("g2");
+    }
+
+    @Test
+    void waitingCommandReportsTheCancellation() {
+        start(1, Placement.BALANCED);
+        run("migrate pause");
+        KvClient other = kvctl.cluster().client(null, 5_000);
+        kvctl.cluster().later(5_000, () -> other.admin().cancelMigrationsAsync(2));
+
+        assertThat(kvctl.run("join g2 n4 --wait").assertExitCode(7).err()).contains("cancelled: 6 of 6 shards");
+    }
+
+    @Test
+    void nodeIsRemovedWhileItsGroupsMigrate() {
+        start(1, Placement.BALANCED);
+        run(
+                "join g2 n3 n4 n5 --wait",
+                "migrate pause --at catch-up",
+                "leave g1",
+                "sleep 2s",
+                "kill n3",
+                "node remove n3");
+
+        assertThat(run("migrations --phases")).contains("catch-up");
+        assertThat(run("mend", "wait migrated", "query")).doesNotContain("g1", "n3");
+    }
+
+    @Test
+    void mendEndsAPlainPause() {
+        start(1, Placement.BALANCED);
+        run("migrate pause", "join g2 n4", "mend", "wait migrated");
+
+        assertThat(kvctl.diagnose().map().steering()).isEqualTo(ShardMap.Steering.FREE);
+    }
+
+    static LongStream seeds() {
+        return SeedRange.fromProperties(System.getProperties(), TestSet.IS_SHORT ? 6 : TestSet.IS_SOAK ? 400 : 60)
+                .seeds();
+    }
+
+    /** Follows the manual's procedure for lost nodes from a random state. */
+    @ParameterizedTest
+    @MethodSource("seeds")
+    void G17_documentedCommandsSettleTheClusterWithoutItsLostNodes(long seed) {
+        RandomGenerator random = new SplittableRandom(seed);
+        Object[] change = pick(random, changesAndPlacements().toList()).get();
+        start(seed, (Placement) change[1]);
+        run("join g2 " + pick(random, List.of("n2 n3 n4", "n4", "n3 n4 n5")) + " --wait");
+        int phase = random.nextInt(MigrationPhase.values().length + 1);
+        run("migrate pause" + (phase == 0 ? "" : " --at " + MigrationPhase.values()[phase - 1].word()));
+        run(resolve((String) change[0]), "sleep 4s");
+        List<String> lost = loseNodes(random);
+        assertThat(lost).isNotEmpty();
+        if (random.nextBoolean()) {
+            // This first attempt leaves a group that has lost its majority with a change that can never finish.
+            run("rebalance --without " + String.join(",", lost));
+        }
+
+        run("migrate cancel", "migrate resume", "sleep 4s");
+        List<String> lostGroups = kvctl.diagnose().groups().stream()
+                .filter(GroupDiagnosis::needsRepair)
+                .map(GroupDiagnosis::name)
+                .toList();
+        if (!lostGroups.isEmpty()) {
+            run("leave " + String.join(" ", lostGroups) + " --wait");
+        }
+        run("rebalance --without " + String.join(",", lost) + " --wait");
+        lost.forEach(node -> run("node remove " + node + " --yes"));
+
+        run("wait migrated", "wait healthy", "join g9 --wait");
+        assertThat(kvctl.diagnose().nodes()).hasSize(NODES - lost.size());
+        IntStream.range(0, KEYS).forEach(i -> assertThat(run("get key" + i)).isEqualTo("value" + i));
+    }
+
+    private static <T> T pick(RandomGenerator random, List<T> choices) {
+        return choices.get(random.nextInt(choices.size()));
+    }
+
+    /** Kills as many nodes as leave a majority to the controller, and to each group that may have a shard's latest data. */
+    private List<String> loseNodes(RandomGenerator random) {
+        Diagnosis diagnosis = kvctl.diagnose();
+        List<GroupDiagnosis> needed = new ArrayList<>(List.of(diagnosis.group(ShardMap.CONTROLLER)));
+        diagnosis
+                .shards()
+                .forEach(shard -> needed.addAll(
+                        shard.isFrozen() ? List.of(shard.owner(), shard.target()) : List.of(shard.server())));
+        List<Integer> ids =
+                new ArrayList<>(IntStream.rangeClosed(1, NODES).boxed().toList());
+        Collections.shuffle(ids, new Random(random.nextLong()));
+        List<Integer> lostIds = new ArrayList<>();
+        for (Integer id : ids) {
+            lostIds.add(id);
+            if (needed.stream()
+                    .anyMatch(group -> 2
+                                    * group.members().stream()
+                                            .filter(lostIds::contains)
+                                            .count()
+                            >= group.members().size())) {
+                lostIds.remove(id);
+            }
+        }
+        List<String> names = lostIds.stream().map(diagnosis.map()::nodeName).toList();
+        run("kill " + String.join(" ", names), "sleep 4s");
+        return names;
+    }
+}
