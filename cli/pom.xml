@@ -363,6 +363,8 @@
               <groups>alone</groups>
               <excludedGroups>swarm,${excludedTags}</excludedGroups>
               <forkCount>2</forkCount>
+              <!-- This order starts the longest tests first, so that neither fork is idle at the end. -->
+              <runOrder>alphabetical</runOrder>
               <!-- The suffix keeps the reports apart, because a class may have tests in both executions. -->
               <reportNameSuffix>alone</reportNameSuffix>
             </configuration>
