@@ -26,7 +26,7 @@ final class ReadTokenIT {
             bench --ops 100; slow 2; demo stale; cluster verify; backup DIR/b; restore DIR/backup --missing
             replica add g2 n3; replica remove g1 n3 --yes; replica move g2 n2 n3; transfer g2 n2; join g3; leave g2
             move 0 g2; migrate pause; migrate resume; migrate slow 1s; migrate throttle 1MiB/s; node remove n3 --yes
-            lesson commit --auto
+            lesson commit --auto; migrate cancel
             """;
 
     /** These commands act on local processes and files, need an external program, or only group other commands. */
@@ -60,6 +60,8 @@ final class ReadTokenIT {
                     owner.run("heal").assertSuccess(); // Until here, heal and mend had a fault to remove.
                 } else if (line.startsWith("lesson")) {
                     owner.run("leave", "g2", "--wait").assertSuccess(); // A lesson needs a group of three nodes.
+                } else if (line.equals("migrate cancel")) {
+                    owner.run("-e", "migrate pause", "-e", "join g4 n1").assertSuccess();
                 }
                 tested.add(CommandTable.lookup(line.split(" ")).name());
                 KvctlRunner.CommandResult result = reader.run(("-c 127.0.0.1:" + owner.basePort() + " --token-file "
