@@ -294,13 +294,13 @@ public final class Controller implements StateMachine {
         String count = "Configuration " + state.migrationNumber() + " still has " + remaining + " of "
                 + Words.formatCount(state.totalMoveCount(), "move");
         if (state.isCancelling()) {
-            return count + " to cancel. Run kvctl migrate cancel again to see why.";
+            return count + " to cancel. Run 'kvctl migrate cancel' again to see why.";
         }
         String advice = state.toShardMap(initialMap).steering().needsResume()
-                ? "Continue " + them + " with kvctl migrate resume"
-                : "Wait for " + them + " with kvctl wait migrated";
+                ? "Continue " + them + " with 'kvctl migrate resume'"
+                : "Wait for " + them + " with 'kvctl wait migrated'";
         return count + " to finish. " + advice
-                + (state.isFirstAssignment() ? "" : ", or take " + them + " back with kvctl migrate cancel")
+                + (state.isFirstAssignment() ? "" : ", or take " + them + " back with 'kvctl migrate cancel'")
                 + ", then try again.";
     }
 

@@ -121,7 +121,7 @@ final class ControllerState {
         return desiredMembership.migrations().isCancelled();
     }
 
-    /** Returns whether the pending shards had no owner, so that there is no source that could keep them. */
+    /** Returns whether the pending shards had no owner, in which case no source can keep them. */
     boolean isFirstAssignment() {
         return !pendingShards.isEmpty() && previous.groups().isEmpty();
     }

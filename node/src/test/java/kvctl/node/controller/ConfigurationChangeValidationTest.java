@@ -128,8 +128,8 @@ class ConfigurationChangeValidationTest {
     void G1_changeDuringShardMigrationIsRejected() {
         fixture.applyChange(newLeaveChange("g2"));
         fixture.applyAll(Controller.encodeShardMoved(9, 2), Controller.encodeShardMoved(11, 2));
-        String waitHint = " to finish. Wait for them with kvctl wait migrated, or take them back with kvctl migrate"
- + " cancel, then try again.";
+        String waitHint = " to finish. Wait for them with 'kvctl wait migrated', or take them back with"
+                + " 'kvctl migrate cancel', then try again.";
         assertConflict(newJoinChange("g3"), "Configuration 2 still has 6 of 8 moves" + waitHint);
         assertConflict(newMoveChange(0, "g1"), "Configuration 2 still has 6 of 8 moves" + waitHint);
         assertBadRequest(newMoveChange(16, "g1"), "There is no shard 16; shards are 0 to 15.");

@@ -29,7 +29,7 @@ import picocli.CommandLine.Command;
 final class CancelMigrationsCommand implements Callable<Integer> {
     private static final long POLL_INTERVAL_MS = 50;
 
-    /** What has become of a migration. Scripts see the names in lower case. */
+    /** The result of cancelling one shard's migration. Scripts see the names in lower case. */
     private enum Outcome {
         CANCELLED,
         FINISHED,
@@ -161,6 +161,6 @@ final class CancelMigrationsCommand implements Callable<Integer> {
                         + (needsTarget ? " After the freeze, only the target knows whether it has taken over." : "")
                         + (broken.isEmpty() ? "" : " " + text.describeUnavailable(broken)),
                 (broken.isEmpty() ? "" : QuorumPrecheck.suggestRemedy(text, broken))
-                        + "The cancellation continues; kvctl migrations shows it.");
+                        + "The cancellation continues; 'kvctl migrations' shows it.");
     }
 }

@@ -552,7 +552,8 @@ final class ReplTest {
             assertThat(completionsFor(poller, "check run --nemesis kill,")).contains("kill,pause", "kill,one-way");
             assertThat(completionsFor(poller, "join g3 ")).containsExactly("solo", "n2");
             assertThat(completionsFor(poller, "join g3 solo --")).contains("--plan", "--expect", "--weight", "--wait");
-            assertThat(completionsFor(poller, "migrate ")).containsExactly("pause", "resume", "slow", "throttle", "cancel");
+            assertThat(completionsFor(poller, "migrate "))
+                    .containsExactly("pause", "resume", "slow", "throttle", "cancel");
             assertThat(completionsFor(poller, "wait ")).contains("migrated", "leader:controller", "leader:g1");
             assertThat(completionsFor(poller, "kill ")).contains("n2", "leader:controller");
         }
