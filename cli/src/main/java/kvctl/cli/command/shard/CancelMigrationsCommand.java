@@ -10,6 +10,7 @@ import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.diagnosis.ShardDiagnosis;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.ClusterView;
 import kvctl.node.health.GroupDiagnosis;
@@ -24,7 +25,8 @@ import picocli.CommandLine.Command;
         header = "Cancel the migrations in progress; their shards stay where they were.",
         description = "%nShards that have already moved stay in their new group. A group that was joining or leaving"
                 + " remains only if it has a shard. The target group may be lost, unless the shard is already frozen."
-                + " If a shard is still undecided after --timeout, the exit code is 7, and the cancellation continues.",
+                + " If a shard is still undecided after 10s or a longer --timeout, the exit code is 7,"
+                + " and the cancellation continues.",
         footer = {"  Abort a join, leave or move that is stuck:", "    kvctl migrate cancel"})
 final class CancelMigrationsCommand implements Callable<Integer> {
     private static final long POLL_INTERVAL_MS = 50;
@@ -133,8 +135,7 @@ final class CancelMigrationsCommand implements Callable<Integer> {
     }
 
     private void printSentences() {
-        sentences.forEach(
-                shell.isTableOutput() ? text -> ReconfigurationRunner.printWrapped(shell, text) : shell::printInfo);
+        sentences.forEach(new FaultReporter(shell)::print);
     }
 
     private void requireNonePending() {

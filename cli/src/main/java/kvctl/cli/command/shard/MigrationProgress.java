@@ -81,11 +81,12 @@ final class MigrationProgress {
                     .movesLeft();
             if (remaining > 0) {
                 updateDisplay(Math.max(0, moves.size() - remaining));
+            } else {
+                display.eraseLine();
+                requireNotCancelled();
             }
             return remaining == 0;
         });
-        display.eraseLine();
-        requireNotCancelled();
         return Durations.format((shell.clock().nowNs() - startNs) / 1_000_000);
     }
 

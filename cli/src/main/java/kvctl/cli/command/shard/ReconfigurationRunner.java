@@ -282,7 +282,7 @@ final class ReconfigurationRunner {
         }
     }
 
-    static void printWrapped(Shell shell, String text) {
+    private static void printWrapped(Shell shell, String text) {
         shell.console().println(MessageWrapper.wrap(shell.console(), text, 0));
         shell.console().flush();
     }
