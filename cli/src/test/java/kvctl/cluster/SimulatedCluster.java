@@ -181,6 +181,11 @@ public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Process
         return server.isPaused() ? NodeRun.State.PAUSED : server.isUp() ? NodeRun.State.RUNNING : NodeRun.State.KILLED;
     }
 
+    @Override
+    public List<String> nodeNames() {
+        return map.nodes().stream().map(ShardMap.Node::name).toList();
+    }
+
     private Stream<SimServer> servers(Collection<String> nodes) {
         return nodes.stream().map(map::nodeId).map(cluster::server);
     }

@@ -146,7 +146,7 @@ public final class LocalCluster implements AutoCloseable {
      * @throws UserException if the cluster is not healthy within two minutes
      */
     public void awaitHealthy() {
-        waiter.awaitView("a healthy cluster", ClusterView::isHealthy);
+        waiter.awaitView("a healthy cluster", ClusterView::isSettled);
     }
 
     // --- processes ---
@@ -233,9 +233,9 @@ public final class LocalCluster implements AutoCloseable {
         boolean isInMemory = localNodes.topology().isInMemory();
         ClusterView status = waiter.awaitView(
                 "a healthy cluster",
-                view -> view.isHealthy()
+                view -> view.isSettled()
                         || (isInMemory && view.detectQuorumLoss().isPermanent()));
-        if (!status.isHealthy()) {
+        if (!status.isSettled()) {
             restart(selectNodes(node -> true));
             awaitHealthy();
         }

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
+import java.util.function.Predicate;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.protocol.FaultStatus;
@@ -94,6 +95,12 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
      */
     public static CompletableFuture<ClusterView> fetch(
             KvClient client, @Nullable ShardMap fallbackMap, long nodeTimeoutMs) {
+        return fetch(client, fallbackMap, nodeTimeoutMs, node -> false);
+    }
+
+    /** Queries the status of every node, and waits only briefly for those that are known to be paused. */
+    public static CompletableFuture<ClusterView> fetch(
+            KvClient client, @Nullable ShardMap fallbackMap, long nodeTimeoutMs, Predicate<String> isPaused) {
         return client.admin()
                 .shardMapAsync()
                 .exceptionally(error -> {
@@ -105,33 +112,37 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                 .thenCompose(map -> {
                     long lifetimeId = client.admin().lifetimeId();
                     // Contacting all nodes may reveal that the map came from a node of an earlier cluster.
-                    return fetchStatuses(client, map, nodeTimeoutMs)
+                    return fetchStatuses(client, map, nodeTimeoutMs, isPaused)
                             .thenCompose(
                                     view -> lifetimeId == 0 || client.admin().lifetimeId() == lifetimeId
-                                            ? view.refetchIfMapIsStale(client, nodeTimeoutMs)
-                                            : fetch(client, fallbackMap, nodeTimeoutMs));
+                                            ? view.refetchIfMapIsStale(client, nodeTimeoutMs, isPaused)
+                                            : fetch(client, fallbackMap, nodeTimeoutMs, isPaused));
                 });
     }
 
     /** Asks the controller's leader for the map if the cluster is unhealthy, because a node that is cut off has an old one. */
-    private CompletableFuture<ClusterView> refetchIfMapIsStale(KvClient client, long nodeTimeoutMs) {
+    private CompletableFuture<ClusterView> refetchIfMapIsStale(
+            KvClient client, long nodeTimeoutMs, Predicate<String> isPaused) {
         int leaderId = leaderId(ShardMap.CONTROLLER);
-        if (leaderId == 0 || isHealthy()) {
+        if (leaderId == 0 || isSettled()) {
             return CompletableFuture.completedFuture(this);
         }
         return client.admin()
                 .shardMapAsync(leaderId, Duration.ofMillis(nodeTimeoutMs))
                 .exceptionally(error -> map)
                 .thenCompose(latest -> latest.revision() > map.revision()
-                        ? fetchStatuses(client, latest, nodeTimeoutMs)
+                        ? fetchStatuses(client, latest, nodeTimeoutMs, isPaused)
                         : CompletableFuture.completedFuture(this));
     }
 
-    private static CompletableFuture<ClusterView> fetchStatuses(KvClient client, ShardMap map, long nodeTimeoutMs) {
+    private static CompletableFuture<ClusterView> fetchStatuses(
+            KvClient client, ShardMap map, long nodeTimeoutMs, Predicate<String> isPaused) {
         List<CompletableFuture<Node>> futures = new ArrayList<>();
         for (ShardMap.Node info : map.nodes()) {
             futures.add(client.admin()
-                    .statusAsync(info.nodeId(), Duration.ofMillis(nodeTimeoutMs))
+                    .statusAsync(
+                            info.nodeId(),
+                            Duration.ofMillis(isPaused.test(info.name()) ? STALLED_NODE_TIMEOUT_MS : nodeTimeoutMs))
                     .handle((status, error) -> new Node(info, status, error == null ? null : KvClient.failure(error))));
         }
         return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
@@ -263,7 +274,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
      * their leader without needing a snapshot or recovery. The released interfaces call this state healthy. Whether keys
      * are available is a different question, which only a diagnosis answers.
      */
-    public boolean isHealthy() {
+    public boolean isSettled() {
         return unhealthyReason() == null;
     }
 

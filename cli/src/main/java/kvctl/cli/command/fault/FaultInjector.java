@@ -164,7 +164,7 @@ final class FaultInjector {
                 + (durationMs == 0 ? "" : " The fault ends after " + Durations.format(durationMs) + "."));
         Fault rule = spec.rules().get(0);
         if (FaultEffect.of(rule).isAtLeast(FaultEffect.DISRUPTS) || rule instanceof Fault.FullDisk) {
-            reporter.printEffect(resolver.initialShardMap());
+            reporter.printEffect(shell.connection().diagnose());
         }
     }
 

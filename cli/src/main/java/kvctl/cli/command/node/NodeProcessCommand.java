@@ -387,7 +387,10 @@ public final class NodeProcessCommand implements Callable<Integer> {
         }
         if (action.inverse() != null) {
             if (shell.isTableOutput() || hasLostMajority) {
-                reporter.printEffect(map);
+                reporter.printEffect(shell.connection()
+                        .sendAndAwait(
+                                client -> shell.diagnoser(shell.connection().targetCluster())
+                                        .diagnose(client, map)));
             }
             reporter.printUndo(action.inverse().commandName() + " " + String.join(" ", names));
         } else if (shell.isTableOutput() && action != ProcessAction.RESTART && waitMs > 0) {

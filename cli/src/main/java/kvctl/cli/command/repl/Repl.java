@@ -379,7 +379,8 @@ public final class Repl {
     }
 
     private String renderPrompt() {
-        String pattern = settings.get("prompt");
+        String pattern = ReplPrompt.addClientPosition(
+                settings.get("prompt"), poller.latest(), shell.selection().colocatedNodeId());
         boolean colors = !dumb && shell.console().usesColorOnStdout();
         String text = colors
                 ? ReplPrompt.renderColored(poller.latest(), pattern)

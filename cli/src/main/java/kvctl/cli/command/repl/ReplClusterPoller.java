@@ -185,8 +185,11 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
         KvClient client = connection.client();
         ClusterView view = target == null
                 ? null
-                : awaitOrNull(ClusterView.fetch(
-                        client, before.view() == null ? null : before.view().map()));
+                : awaitOrNull(ClusterDiagnoser.of(target.dir())
+                        .fetchView(
+                                client,
+                                before.view() == null ? null : before.view().map(),
+                                ClusterView.NODE_TIMEOUT_MS));
         Diagnosis diagnosis = view == null
                 ? null
                 : awaitOrNull(ClusterDiagnoser.of(target.dir()).diagnose(client, view));
@@ -219,7 +222,9 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
         boolean isReachable = now != null && now.upNodeCount() > 0;
         if (before != null && before.upNodeCount() > 0 && !isReachable && !connectionLost) {
             connectionLost = true;
-            notices.add("connection lost: no node responds; retrying");
+            boolean isPaused =
+                    current.diagnosis() != null && current.diagnosis().areAllNodesPaused();
+            notices.add(isPaused ? "all nodes are paused" : "connection lost: no node responds; retrying");
             return notices;
         }
         if (connectionLost && isReachable) {

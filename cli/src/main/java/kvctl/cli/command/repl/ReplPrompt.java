@@ -29,6 +29,13 @@ final class ReplPrompt {
 
     private ReplPrompt() {}
 
+    /** Adds the node of {@code client at} to the cluster's name in a template, as in {@code demo@n1}. */
+    static String addClientPosition(String pattern, ReplClusterPoller.PollResult result, int nodeId) {
+        NodeDiagnosis node =
+                result.diagnosis() == null ? null : result.diagnosis().node(nodeId);
+        return node == null ? pattern : pattern.replace("{cluster}", "{cluster}@" + node.name());
+    }
+
     /**
      * Renders the prompt as plain text. If the template has no {@code {status}}, a leading {@code ~} indicates that the
      * poll result is stale.
@@ -43,7 +50,8 @@ final class ReplPrompt {
         }
         if (diagnosis == null
                 || countUnresponsive(diagnosis) == diagnosis.nodes().size()) {
-            return name + " (not connected)> ";
+            boolean isPaused = diagnosis != null && diagnosis.areAllNodesPaused();
+            return name + (isPaused ? " (all nodes paused)> " : " (not connected)> ");
         }
         int down = countUnresponsive(diagnosis);
         int served = countShards(diagnosis, group -> group != null && (group.leaderId() != 0 || !group.reportsRoles()));

@@ -38,7 +38,10 @@ import picocli.CommandLine.Parameters;
 public final class QueryConfigurationCommand implements Callable<Integer> {
     private final Shell shell;
 
-    @Parameters(arity = "0..1", paramLabel = "N", description = "The number of a configuration (default: the newest).")
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "N",
+            description = "The number of a configuration (default or -1: the newest).")
     private @Nullable Long number;
 
     public QueryConfigurationCommand(Shell shell) {
@@ -47,11 +50,12 @@ public final class QueryConfigurationCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        if (number != null && number < 1) {
+        if (number != null && number < 1 && number != -1) {
             throw UserException.usage("Configurations are numbered from 1, not " + number + ".", "kvctl query");
         }
         ClusterConnection connection = shell.connection();
-        Response.ConfigurationReply reply = connection.admin().fetchShardConfiguration(number == null ? 0 : number);
+        Response.ConfigurationReply reply =
+                connection.admin().fetchShardConfiguration(number == null ? 0 : Math.max(0, number));
         Configuration configuration = reply.configuration();
         ShardMap map = connection.fetchShardMapOrCached();
         List<Integer> pinnedShards = configuration.pinnedShards();

@@ -309,7 +309,7 @@ final class DoctorChecks {
                 && unavailable.isEmpty()
                 && diagnosis.nodes().stream()
                         .allMatch(node -> node.condition().responds() && node.condition() != NodeCondition.CUT_OFF)
-                && !view.isHealthy()) {
+                && !view.isSettled()) {
             addFinding(
                     WARNING,
                     null,

@@ -85,6 +85,9 @@ public final class LocateCommand implements Callable<Integer> {
                         target == null ? null : target.name());
             }
         }
+        if (diagnosis != null && diagnosis.areAllNodesPaused()) {
+            shell.describe(diagnosis).causes().forEach(shell::printInfo);
+        }
         return 0;
     }
 

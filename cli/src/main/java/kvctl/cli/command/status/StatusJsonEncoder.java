@@ -31,7 +31,7 @@ final class StatusJsonEncoder {
                 .writeField("schema", "kvctl/status/1")
                 .writeField("cluster", cluster);
         json.writeField("cluster_id", view.map().clusterId());
-        json.writeField("healthy", view.isHealthy());
+        json.writeField("healthy", view.isSettled());
         json.beginContainer("nodes", '[');
         for (ClusterView.Node node : view.nodes()) {
             NodeRow row = NodeRow.forNode(view, node);
@@ -64,6 +64,7 @@ final class StatusJsonEncoder {
         diagnosis.groups().forEach(group -> writeGroup(json, view, group));
         writeImpairedShards(json.endContainer(']'), diagnosis);
         writeFailureDomains(json, diagnosis.domains());
+        json.writeField("writable", diagnosis.isWritable());
         return json.endContainer('}').toString();
     }
 

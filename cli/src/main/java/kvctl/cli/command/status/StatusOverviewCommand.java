@@ -1,5 +1,6 @@
 package kvctl.cli.command.status;
 
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.diagnosis.Diagnosis;
@@ -10,6 +11,8 @@ import kvctl.cli.core.shell.Target;
 import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.protocol.NodeSight;
 import kvctl.protocol.Tls;
 import picocli.CommandLine.Command;
 
@@ -45,6 +48,8 @@ import picocli.CommandLine.Command;
             "    \\watch 1 status"
         })
 public final class StatusOverviewCommand implements Callable<Integer> {
+    private static final long OBSERVATION_MS = 300;
+
     private final Shell shell;
 
     public StatusOverviewCommand(Shell shell) {
@@ -60,11 +65,28 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         boolean hasTls = connection.targetCluster().credentials().folder() != null;
         printStatus(
                 view,
-                connection.diagnose(view),
+                shell.isTableOutput() ? observe(view, connection.diagnose(view)) : connection.diagnose(view),
                 versions,
                 hasTls ? connection.sendAndAwait(client -> CertificateExpiry.fetch(client, view)) : Map.of(),
                 connection.targetCluster());
         return 0;
+    }
+
+    /** Watches the replicas for a moment if a fault makes a group's future unknown. */
+    private Diagnosis observe(ClusterView view, Diagnosis diagnosis) {
+        if (diagnosis.faults().isEmpty()
+                || diagnosis.groups().stream().noneMatch(group -> group.state() == GroupDiagnosis.State.UNKNOWN)) {
+            return diagnosis;
+        }
+        Diagnosis first = diagnosis.withPoll(fetchDiagnostics(view));
+        shell.sleep(OBSERVATION_MS);
+        return first.withPoll(fetchDiagnostics(view));
+    }
+
+    private Map<Integer, NodeSight> fetchDiagnostics(ClusterView view) {
+        return shell.connection()
+                .sendAndAwait(client -> view.queryEachNode(
+                        id -> client.admin().diagnosticsAsync(id, 0, Duration.ofMillis(OBSERVATION_MS))));
     }
 
     /**

@@ -90,17 +90,10 @@ final class AvailabilityText {
             sentences.add("The keys of " + DiagnosisText.shardNames(frozen) + " are unavailable, because "
                     + (frozen.size() == 1 ? "it is frozen for its move." : "they are frozen for their moves."));
         }
-        List<ShardDiagnosis> hidden = diagnosis.shards().stream()
-                .filter(ShardDiagnosis::isHiddenBySource)
-                .toList();
-        if (!hidden.isEmpty()) {
-            sentences.add("Requests for " + DiagnosisText.shardNames(hidden)
-                    + " may fail, because clients ask the source of a move first.");
-        }
         List<GroupDiagnosis> unknown = serversThat(group -> group.state() == State.UNKNOWN
                 || isPrediction && group.state() == State.ELECTING && !keepsServing(group));
         if (!unknown.isEmpty()) {
-            sentences.add(describeUnknown(unknown));
+            sentences.add(describeUnknown(unknown, isPrediction));
         }
         List<GroupDiagnosis> electing =
                 serversThat(group -> group.state() == State.ELECTING && !unknown.contains(group));
@@ -141,7 +134,7 @@ final class AvailabilityText {
                 + ": " + text.describeMissingMembers(broken) + ", so " + subject + (isFull ? " with space." : ".");
     }
 
-    private String describeUnknown(List<GroupDiagnosis> groups) {
+    private String describeUnknown(List<GroupDiagnosis> groups, boolean isPrediction) {
         List<GroupDiagnosis> leaderless =
                 groups.stream().filter(group -> group.leaderId() == 0).toList();
         String unasked = describeUnaskedMembers(groups);
@@ -149,11 +142,58 @@ final class AvailabilityText {
             return "It is unknown whether requests" + forKeysOf(groups) + " succeed: " + unasked + "."
                     + (leaderless.isEmpty() ? " " + describeLeaders(groups) : "");
         }
-        return "Requests" + forKeysOf(groups) + " may be slow or fail because of " + describeTimingFaults(groups) + "."
-                + (leaderless.isEmpty()
-                        ? ""
-                        : " " + groupNames(leaderless) + (leaderless.size() == 1 ? " has" : " have")
-                                + " no confirmed leader.");
+        String cause = " because of " + describeTimingFaults(groups) + ".";
+        if (isPrediction) {
+            return "Requests" + forKeysOf(groups) + " may be slow or fail" + cause;
+        }
+        List<String> sentences = new ArrayList<>();
+        DiagnosisText.groupBy(groups, group -> List.of(group.leaderId() == 0, isCommitting(group)))
+                .values()
+                .forEach(same -> sentences.add(describeObservation(same)));
+        return String.join(" ", sentences) + " Requests" + forKeysOf(groups)
+                + (leaderless.size() == groups.size() ? " wait or fail" : " may be slow or fail") + cause;
+    }
+
+    private String describeObservation(List<GroupDiagnosis> same) {
+        boolean isOne = same.size() == 1;
+        String subject = groupNames(same) + (isOne ? " has" : " have");
+        if (same.get(0).leaderId() == 0) {
+            String duration = describeTimeWithoutLeader(same);
+            return subject + (duration.isEmpty() ? " no confirmed leader." : " had no leader" + duration + ".");
+        }
+        return isCommitting(same.get(0))
+                ? groupNames(same) + (isOne ? " is" : " are") + " committing writes."
+                : subject + " a leader that hears from a majority.";
+    }
+
+    /** Returns a group's state, or what has been observed of the group if that state is unknown. */
+    String describeState(GroupDiagnosis group) {
+        if (group.state() != State.UNKNOWN || !group.reportsRoles() || describeUnaskedMembers(List.of(group)) != null) {
+            return group.state().word();
+        } else if (group.leaderId() == 0) {
+            return "no leader" + describeTimeWithoutLeader(List.of(group));
+        }
+        return isCommitting(group) ? "committing writes" : "leader elected";
+    }
+
+    private boolean isCommitting(GroupDiagnosis group) {
+        return diagnosis
+                .activityOf(group.leaderId())
+                .hasRecentWrite(group.group().groupId());
+    }
+
+    private String describeTimeWithoutLeader(List<GroupDiagnosis> groups) {
+        long ms = Long.MAX_VALUE;
+        for (GroupDiagnosis group : groups) {
+            for (int id : group.members()) {
+                ms = Math.min(
+                        ms, diagnosis.activityOf(id).leaderlessMs(group.group().groupId()));
+            }
+        }
+        long seconds = ms / 1_000;
+        return ms == Long.MAX_VALUE || seconds < 1
+                ? ""
+                : " for " + (seconds < 120 ? seconds + " s" : seconds / 60 + " min");
     }
 
     private static String describeLeaders(List<GroupDiagnosis> groups) {
@@ -174,18 +214,19 @@ final class AvailabilityText {
 
     /** Names the faults that change the timing of the groups' members. */
     String describeTimingFaults(List<GroupDiagnosis> groups) {
-        List<String> names = diagnosis.faults().stream()
-                .filter(fault -> !fault.id().equals(FaultEffect.SLOW_MOTION_ID))
-                .filter(fault -> fault.rules().stream().anyMatch(rule -> {
-                    FaultEffect effect = FaultEffect.of(rule.fault());
-                    return (effect == FaultEffect.SLOWS || effect == FaultEffect.DISRUPTS)
-                            && groups.stream()
-                                    .flatMap(group -> group.members().stream())
-                                    .anyMatch(rule.fault()::concerns);
-                }))
-                .map(DiagnosisText::faultName)
-                .toList();
+        List<String> names = findTimingFaults(groups, FaultEffect.DISRUPTS);
+        names = names.isEmpty() ? findTimingFaults(groups, FaultEffect.SLOWS) : names;
         return names.isEmpty() ? "the faults together" : list(names, "and");
+    }
+
+    private List<String> findTimingFaults(List<GroupDiagnosis> groups, FaultEffect effect) {
+        return groups.stream()
+                .flatMap(group -> diagnosis.faultsAmong(group.members(), effect).stream())
+                .filter(fault -> !fault.id().equals(FaultEffect.SLOW_MOTION_ID)
+                        && FaultEffect.of(fault.rules().get(0).fault()) != FaultEffect.BLOCKS)
+                .map(DiagnosisText::faultName)
+                .distinct()
+                .toList();
     }
 
     /** Continues "All keys are available" with the failures that the groups tolerate, if that is known. */

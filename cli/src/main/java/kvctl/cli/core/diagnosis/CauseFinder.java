@@ -8,6 +8,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cluster.local.NodeRun;
@@ -15,6 +16,7 @@ import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.health.GroupDiagnosis.State;
 import kvctl.node.health.NodeCondition;
 import kvctl.protocol.Fault;
+import kvctl.protocol.FaultEffect;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.PlacementTask;
@@ -52,15 +54,16 @@ public final class CauseFinder {
                         !(isSplit && node.condition() == NodeCondition.CUT_OFF && splitting.containsAll(node.causes())))
                 .toList();
         groupBy(affected, CauseFinder::causeKey).values().forEach(nodes -> causes.add(ofNodes(nodes)));
-        for (FaultStatus fault : diagnosis.otherFaults()) {
-            causes.add(Cause.of(DiagnosisText.faultName(fault) + " is active.").withUndo(heal(List.of(fault))));
-        }
+        diagnosis.otherFaults().forEach(fault -> causes.add(ofFaults(List.of(fault))));
         diagnosis.faults().stream()
                 .map(this::ofEndedPart)
                 .filter(Objects::nonNull)
                 .forEach(causes::add);
         if (!isSplit || !splitting.isEmpty()) {
-            causes.addAll(ofBrokenLinks(isSplit));
+            for (NodeDiagnosis node : diagnosis.nodes()) {
+                causes.addAll(ofBrokenLinks(
+                        node, peer -> isSplit || !isCutOffByNetwork(node) && !isCutOffByNetwork(diagnosis.node(peer))));
+            }
         }
         if (!diagnosis.isHealthy()) {
             causes.addAll(ofMoves());
@@ -68,6 +71,45 @@ public final class CauseFinder {
         causes.addAll(ofPlacement(true));
         causes.addAll(ofPlacement(false));
         return causes;
+    }
+
+    /**
+     * Returns only the causes that keep the given nodes from working together.
+     *
+     * @param includesTiming whether the worst of the faults that delay or lose messages count too
+     */
+    public List<Cause> among(Collection<Integer> nodeIds, boolean includesTiming) {
+        List<NodeDiagnosis> nodes = diagnosis.nodes().stream()
+                .filter(node -> nodeIds.contains(node.nodeId()))
+                .toList();
+        List<Cause> causes = new ArrayList<>();
+        groupBy(
+                        nodes,
+                        node -> node.condition() == NodeCondition.UP || node.condition() == NodeCondition.CUT_OFF
+                                ? null
+                                : causeKey(node))
+                .values()
+                .forEach(same -> causes.add(ofNodes(same)));
+        List<FaultStatus> faults =
+                diagnosis.faultsAmong(nodeIds, includesTiming ? FaultEffect.DISRUPTS : FaultEffect.BLOCKS);
+        if (faults.isEmpty() && includesTiming) {
+            faults = diagnosis.faultsAmong(nodeIds, FaultEffect.SLOWS);
+        }
+        if (!faults.isEmpty()) {
+            causes.add(0, ofFaults(faults));
+        }
+        nodes.stream()
+                .flatMap(node -> ofBrokenLinks(node, nodeIds::contains).stream())
+                .findFirst()
+                .ifPresent(causes::add);
+        return causes;
+    }
+
+    private Cause ofFaults(List<FaultStatus> faults) {
+        return Cause.of(DiagnosisText.list(
+                                faults.stream().map(DiagnosisText::faultName).toList(), "and")
+                        + (faults.size() == 1 ? " is" : " are") + " active.")
+                .withUndo(heal(faults));
     }
 
     /** Names the nodes on which a restart has ended a disk or clock fault whose command still lists them. */
@@ -92,20 +134,15 @@ public final class CauseFinder {
                 node.causes());
     }
 
-    private List<Cause> ofBrokenLinks(boolean isSplit) {
-        List<Cause> causes = new ArrayList<>();
-        for (NodeDiagnosis node : diagnosis.nodes()) {
-            List<Integer> peers = node.unreachablePeers().stream()
-                    .filter(peer -> peer > node.nodeId()
-                            && diagnosis.network().isBroken(node.nodeId(), peer)
-                            && (isSplit || !isCutOffByNetwork(node) && !isCutOffByNetwork(diagnosis.node(peer))))
-                    .toList();
-            if (!peers.isEmpty()) {
-                causes.add(Cause.of(node.name() + " has no connection to " + text.nodeNames(peers, "and") + ".")
+    private List<Cause> ofBrokenLinks(NodeDiagnosis node, IntPredicate isPeer) {
+        List<Integer> peers = node.unreachablePeers().stream()
+                .filter(peer ->
+                        peer > node.nodeId() && diagnosis.network().isBroken(node.nodeId(), peer) && isPeer.test(peer))
+                .toList();
+        return peers.isEmpty()
+                ? List.of()
+                : List.of(Cause.of(node.name() + " has no connection to " + text.nodeNames(peers, "and") + ".")
                         .withAdvice(CHECK_NETWORK));
-            }
-        }
-        return causes;
     }
 
     /** Returns whether the node's own sentence already blames the network. */

@@ -3,6 +3,8 @@ package kvctl.cli.core.diagnosis;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -16,10 +18,12 @@ import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.health.Network;
 import kvctl.node.health.NodeCondition;
 import kvctl.node.health.NodeReport;
+import kvctl.node.health.ReplicaActivity;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultEffect;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationStatus;
+import kvctl.protocol.NodeSight;
 import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -33,6 +37,7 @@ import org.jspecify.annotations.Nullable;
 public final class Diagnosis {
     private final ShardMap map;
     private final Map<Integer, NodeReport> reports;
+    private final Map<Integer, NodeContact> contacts;
     private final List<FaultStatus> faults;
     private final Network network;
     private final List<GroupDiagnosis> groups;
@@ -48,6 +53,7 @@ public final class Diagnosis {
             Network network) {
         this.map = map;
         this.reports = reports;
+        this.contacts = contacts;
         this.faults = faults;
         this.network = network;
         this.groups = map.groups().stream()
@@ -391,20 +397,57 @@ public final class Diagnosis {
                 .toList();
     }
 
-    /** Returns the kinds of the {@link #otherFaults} that affect a node, such as {@code delay}, without slow motion. */
+    /** Returns the kinds of the {@link #otherFaults} that target a node, such as {@code delay}, without slow motion. */
     public List<String> otherFaultKinds(int nodeId) {
         return otherFaults().stream()
                 .filter(fault -> !fault.id().equals(SlowMotion.ID))
-                .flatMap(fault -> fault.rules().stream())
-                .filter(rule -> rule.fault().concerns(nodeId))
-                .map(rule -> rule.fault().text(String::valueOf).split(" ", 2)[0])
+                .filter(fault -> isTarget(fault, nodeId))
+                .flatMap(fault -> fault.rules().stream().map(FaultStatus.Rule::fault))
+                .filter(rule -> rule.concerns(nodeId))
+                .map(rule -> rule.text(String::valueOf).split(" ", 2)[0])
                 .distinct()
                 .toList();
+    }
+
+    /** Returns whether no node has more links under a fault. Under {@code delay n3}, each peer of n3 has only one. */
+    private static boolean isTarget(FaultStatus fault, int nodeId) {
+        Map<Integer, Set<Integer>> peers = new HashMap<>();
+        for (FaultStatus.Rule rule : fault.rules()) {
+            if (rule.fault() instanceof Fault.OfLink link) {
+                peers.computeIfAbsent(link.from(), id -> new HashSet<>()).add(link.to());
+                peers.computeIfAbsent(link.to(), id -> new HashSet<>()).add(link.from());
+            }
+        }
+        int own = peers.getOrDefault(nodeId, Set.of()).size();
+        return peers.values().stream().allMatch(others -> others.size() <= own);
+    }
+
+    /** Returns the diagnosis with the activity that one more poll of the nodes has shown. */
+    public Diagnosis withPoll(Map<Integer, NodeSight> diagnostics) {
+        Map<Integer, NodeReport> observed = new LinkedHashMap<>(reports);
+        diagnostics.forEach((id, poll) ->
+                observed.put(id, reports.get(id).withActivity(activityOf(id).after(poll))));
+        return new Diagnosis(map, observed, contacts, faults, network);
+    }
+
+    ReplicaActivity activityOf(int nodeId) {
+        return reports.containsKey(nodeId) ? reports.get(nodeId).activity() : ReplicaActivity.NONE;
     }
 
     /** Returns the active faults, the oldest first, each with the rules of all nodes that respond. */
     public List<FaultStatus> faults() {
         return faults;
+    }
+
+    /** Returns the faults that have at least the given effect inside one of the nodes, or between two of them. */
+    List<FaultStatus> faultsAmong(Collection<Integer> nodeIds, FaultEffect effect) {
+        Predicate<Fault> isAmong = rule -> rule instanceof Fault.OfLink link
+                ? nodeIds.contains(link.from()) && nodeIds.contains(link.to())
+                : nodeIds.stream().anyMatch(rule::concerns);
+        return faults.stream()
+                .filter(fault ->
+                        hasRule(fault, isAmong.and(rule -> FaultEffect.of(rule).isAtLeast(effect))))
+                .toList();
     }
 
     /** Returns the active faults that are not the cause of any node's condition or of a split, such as delays. */
@@ -426,6 +469,25 @@ public final class Diagnosis {
                 && shards.stream().noneMatch(ShardDiagnosis::isFrozen)
                 && placementTasks().stream().noneMatch(PlacementTask::isOverdue)
                 && !areMovesPaused();
+    }
+
+    /**
+     * Returns whether every shard has a leader that hears from a majority with space, and none is frozen. A fault may
+     * still delay a write beyond its timeout.
+     */
+    public boolean isWritable() {
+        return shards.stream().map(ShardDiagnosis::server).allMatch(group -> group != null && acceptsWrites(group));
+    }
+
+    private boolean acceptsWrites(GroupDiagnosis group) {
+        return group.state() == GroupDiagnosis.State.AVAILABLE
+                || group.state() == GroupDiagnosis.State.UNKNOWN
+                        && (group.leaderId() != 0 || !group.reportsRoles() && hasMajority(group))
+                        && group.connected().stream().noneMatch(id -> node(id).condition() == NodeCondition.FULL);
+    }
+
+    public boolean areAllNodesPaused() {
+        return nodes.stream().allMatch(node -> node.condition() == NodeCondition.PAUSED);
     }
 
     /** Returns whether shards are moving, and will not arrive until someone resumes the migrations. */

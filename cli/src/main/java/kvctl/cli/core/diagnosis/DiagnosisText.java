@@ -80,6 +80,13 @@ public final class DiagnosisText {
         return new AvailabilityText(diagnosis, this).describePresent();
     }
 
+    /** Returns a few words for a group's row in a view, such as {@code available} or {@code no leader for 8 s}. */
+    public String describeState(GroupDiagnosis group) {
+        return group.state() == State.UNKNOWN
+                ? new AvailabilityText(diagnosis, this).describeState(group)
+                : group.state().word();
+    }
+
     /** Says what a fault that has just been injected does to reads and writes. */
     public String effect() {
         return new AvailabilityText(diagnosis, this).describeEffect();
@@ -241,6 +248,14 @@ public final class DiagnosisText {
         return causeFinder().allExcept(List.of()).stream()
                 .map(cause -> cause.format(" "))
                 .toList();
+    }
+
+    /** Returns at most two lines for the causes of an error, which itself takes the third. */
+    public List<String> abbreviate(List<Cause> causes) {
+        List<String> lines = causes.stream().map(cause -> cause.format(" ")).toList();
+        return lines.size() <= 2
+                ? lines
+                : List.of(lines.get(0), quoteCommand("status") + " shows " + (lines.size() - 1) + " more causes.");
     }
 
     /** Returns the sides of a partition as the {@code partition} command takes them: {@code n1 n2 | n3 n4 n5}. */

@@ -60,25 +60,14 @@ public record ShardDiagnosis(
         return server == null && owner != null;
     }
 
-    /** Returns whether the target serves the shard, but the source, which clients ask first, may not send them on. */
-    public boolean isHiddenBySource() {
-        return server != null
-                && owner != null
-                && !server.equals(owner)
-                && server.state() != State.NO_MAJORITY
-                && (owner.state() == State.NO_MAJORITY || owner.state() == State.UNKNOWN);
-    }
-
     public Verdict verdict() {
         if (server == null) {
             return Verdict.UNAVAILABLE;
         }
         return switch (server.state()) {
-            case AVAILABLE -> isHiddenBySource() ? Verdict.UNKNOWN : Verdict.AVAILABLE;
+            case AVAILABLE -> Verdict.AVAILABLE;
             case FULL ->
-                !isHiddenBySource()
-                                && server.leaderId() != 0
-                                && server.certainty().isAtLeast(Certainty.SLOWED)
+                server.leaderId() != 0 && server.certainty().isAtLeast(Certainty.SLOWED)
                         ? Verdict.READS_ONLY
                         : Verdict.UNKNOWN;
             case NO_MAJORITY -> Verdict.UNAVAILABLE;

@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 import kvctl.cli.core.monitor.ShardLoadMeter.ShardLoad;
 import kvctl.client.KvClient;
 import kvctl.node.health.NodeReport;
+import kvctl.node.health.ReplicaActivity;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationStatus;
@@ -52,6 +53,7 @@ final class NodePoller {
     private volatile long lastResponseMs = nowMs();
     private volatile long lastEventNumber;
     private volatile boolean faultsChanged = true;
+    private volatile ReplicaActivity activity = ReplicaActivity.NONE;
     private volatile @Nullable NodeStatus status;
     private volatile List<Vitals.Link> links = List.of();
 
@@ -153,6 +155,7 @@ final class NodePoller {
             return;
         }
         diagnostics = result.diagnostics();
+        activity = activity.after(result.diagnostics());
         lastResponseMs = nowMs();
         List<NodeSight.Event> events = result.diagnostics().events();
         if (!events.isEmpty()) {
@@ -184,7 +187,9 @@ final class NodePoller {
                 || sinceMs != null && Math.abs(diagnostics.nowMs() - sinceMs) < SETTLE_TIME_MS;
         NodeSight sight = diagnostics;
         NodePollResult result = lastResult;
-        NodeReport report = NodeReport.of(sight, latest, hasJustStarted).with(links, migrations);
+        NodeReport report = NodeReport.of(sight, latest, hasJustStarted)
+                .with(links, migrations)
+                .withActivity(activity);
         return new ClusterSnapshot.ObservedNode(
                 state, sight, faults, shards, entries, report, result != null && result.isRejected());
     }

@@ -164,14 +164,14 @@ public final class SnapshotJsonEncoder {
 
     /** Writes the fields for the groups' states, the sides of a partition, and the sentences that explain them. */
     private static void writeDiagnosis(JsonWriter json, ClusterSnapshot snapshot, Diagnosis diagnosis) {
+        DiagnosisText text = new DiagnosisText(diagnosis, "");
         json.beginContainer("groups", '[');
         for (GroupDiagnosis group : diagnosis.groups()) {
             json.beginContainer('{').writeField("id", group.group().groupId());
-            json.writeField("state", group.state().word());
+            json.writeField("state", group.state().word()).writeField("observed", text.describeState(group));
             json.writeField("leader", group.leaderId());
             json.writeField("spare", snapshot.confirmedMargin(group)).endContainer('}');
         }
-        DiagnosisText text = new DiagnosisText(diagnosis, "");
         json.endContainer(']').beginContainer("sides", '[');
         for (List<Integer> side : diagnosis.sides()) {
             writeNumbers(json.beginContainer('{').writeFieldName("nodes"), side);

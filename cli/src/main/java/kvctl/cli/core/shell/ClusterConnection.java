@@ -44,6 +44,7 @@ public final class ClusterConnection implements AutoCloseable {
     private final GlobalSettings requested;
     private final Target target;
     private final KvClient client;
+    private final int colocatedNodeId;
     private final long restoredMs;
     private long endpointsModifiedMs;
     private @Nullable ShardMap map;
@@ -61,6 +62,7 @@ public final class ClusterConnection implements AutoCloseable {
         this.requested = requested;
         this.target = Target.resolve(shell.console().env(), requested);
         this.client = shell.createClient(target, requested.requestTimeoutMs(), colocatedNodeId);
+        this.colocatedNodeId = colocatedNodeId;
         this.restoredMs = lastCheckpointRestoreMs();
         this.endpointsModifiedMs = readEndpointsModifiedMs();
     }
@@ -123,7 +125,7 @@ public final class ClusterConnection implements AutoCloseable {
      * @param reads the read mode, or null for the default of the cluster's topology
      */
     public Result get(byte[] key, @Nullable Reads reads) {
-        return awaitResult(Kind.READ, key, getAsync(key, reads));
+        return awaitResult(new FailedRequest(Kind.READ, key, reads == null ? 0 : reads.from()), getAsync(key, reads));
     }
 
     /** Sends a read without waiting. Use {@link #await} to wait for the response. */
@@ -208,7 +210,7 @@ public final class ClusterConnection implements AutoCloseable {
                     || e.code() == KvException.Code.FORBIDDEN
                     || e.code() == KvException.Code.UNREACHABLE;
             if (explainer == null) { // A request that succeeds must not load the class.
-                explainer = new FailureExplainer(shell, this);
+                explainer = new FailureExplainer(shell, this, colocatedNodeId);
             }
             throw explainer.explain(e, request);
         }
@@ -216,12 +218,16 @@ public final class ClusterConnection implements AutoCloseable {
 
     /** Queries the status of all nodes and returns the combined view. */
     public ClusterView fetchClusterView(@Nullable ShardMap known) {
-        return await(ClusterView.fetch(client(), known));
+        return fetchClusterView(known, ClusterView.NODE_TIMEOUT_MS);
+    }
+
+    public ClusterView fetchClusterView(@Nullable ShardMap known, long nodeTimeoutMs) {
+        return await(shell.diagnoser(target).fetchView(client(), known, nodeTimeoutMs));
     }
 
     /** Queries all nodes, and diagnoses the cluster. */
     public Diagnosis diagnose() {
-        return diagnose(fetchClusterView(map));
+        return await(shell.diagnoser(target).diagnose(client(), map));
     }
 
     /** Diagnoses the cluster from a view that the caller has just fetched. */
@@ -234,7 +240,7 @@ public final class ClusterConnection implements AutoCloseable {
      * so that a busy node is not mistaken for one that is down.
      */
     public ClusterView fetchClusterViewWithFullTimeout() {
-        return await(ClusterView.fetch(client(), null, shell.settings().requestTimeoutMs()));
+        return fetchClusterView(null, shell.settings().requestTimeoutMs());
     }
 
     /** Sends a fault injection request to one node. */
@@ -315,8 +321,8 @@ public final class ClusterConnection implements AutoCloseable {
         return reads == null ? client() : client().with(reads);
     }
 
-    private Result awaitResult(Kind kind, byte[] key, CompletableFuture<Result> future) {
-        Result result = await(future, new FailedRequest(kind, key));
+    private Result awaitResult(FailedRequest request, CompletableFuture<Result> future) {
+        Result result = await(future, request);
         shell.recordRequestResult(result, (shell.clock().nowNs() - requestStartNs) / 1e6);
         return result;
     }
@@ -329,7 +335,7 @@ public final class ClusterConnection implements AutoCloseable {
         String description = verb + " " + KeyTextCodec.formatForMessage(key);
         shell.setInFlightWrite(description);
         try {
-            return awaitResult(Kind.WRITE, key, future);
+            return awaitResult(new FailedRequest(Kind.WRITE, key, 0), future);
         } catch (Shell.CancelledException e) {
             throw cancelledWriteError(description, CliText.commandForHint("get", Bytes.toText(key), ""), e);
         } finally {

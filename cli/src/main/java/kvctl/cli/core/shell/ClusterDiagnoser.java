@@ -5,15 +5,19 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.NodeContact;
 import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.health.NodeCondition;
 import kvctl.node.health.NodeReport;
 import kvctl.protocol.MigrationStatus;
+import kvctl.protocol.ShardMap;
 import kvctl.protocol.Vitals;
 import org.jspecify.annotations.Nullable;
 
@@ -29,20 +33,82 @@ public record ClusterDiagnoser(@Nullable Processes processes) {
     public interface Processes {
         /** Returns the state of a node's process, or null if it is not known. */
         NodeRun.@Nullable State stateOf(String node);
+
+        default boolean isPaused(String node) {
+            return stateOf(node) == NodeRun.State.PAUSED;
+        }
+
+        List<String> nodeNames();
+    }
+
+    private record RecordedProcesses(ClusterDir dir) implements Processes {
+
+        @Override
+        public NodeRun.@Nullable State stateOf(String node) {
+            return readRun(node).map(NodeRun::now).orElse(null);
+        }
+
+        /** Asks the operating system only about a node that a command has paused, because every poll calls this. */
+        @Override
+        public boolean isPaused(String node) {
+            NodeRun run = readRun(node).orElse(null);
+            return run != null && run.state() == NodeRun.State.PAUSED && run.now() == NodeRun.State.PAUSED;
+        }
+
+        @Override
+        public List<String> nodeNames() {
+            return dir.exists()
+                    ? dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList()
+                    : List.of();
+        }
+
+        private Optional<NodeRun> readRun(String node) {
+            try {
+                return dir.run(node);
+            } catch (UncheckedIOException e) {
+                return Optional.empty(); // The cluster's directory is being deleted.
+            }
+        }
     }
 
     /** Returns the diagnoser of a local cluster, or of a remote one if the directory is null. */
     public static ClusterDiagnoser of(@Nullable ClusterDir dir) {
-        return new ClusterDiagnoser(
-                dir == null
-                        ? null
-                        : node -> {
-                            try {
-                                return dir.run(node).map(NodeRun::now).orElse(null);
-                            } catch (UncheckedIOException e) {
-                                return null; // The cluster's directory is being deleted.
-                            }
-                        });
+        return new ClusterDiagnoser(dir == null ? null : new RecordedProcesses(dir));
+    }
+
+    /** Queries the status of all nodes, without waiting for the paused ones. */
+    public CompletableFuture<ClusterView> fetchView(KvClient client, @Nullable ShardMap known, long nodeTimeoutMs) {
+        return ClusterView.fetch(client, known, nodeTimeoutMs, node -> processes != null && processes.isPaused(node));
+    }
+
+    private boolean isHalted() {
+        return processes != null
+                && processes.nodeNames().stream()
+                        .map(processes::stateOf)
+                        .allMatch(state -> state != null && state != NodeRun.State.RUNNING);
+    }
+
+    /** Returns the paused nodes if no node is running, and otherwise an empty list. */
+    List<String> findPausedNodesIfHalted() {
+        return processes == null || !isHalted()
+                ? List.of()
+                : processes.nodeNames().stream()
+                        .filter(node -> processes.stateOf(node) == NodeRun.State.PAUSED)
+                        .toList();
+    }
+
+    /** Polls and diagnoses a cluster. If no process is running, it sends no request, which could only time out. */
+    public CompletableFuture<Diagnosis> diagnose(KvClient client, @Nullable ShardMap known) {
+        if (known == null || processes == null || !isHalted()) {
+            return fetchView(client, known, ClusterView.NODE_TIMEOUT_MS).thenCompose(view -> diagnose(client, view));
+        }
+        Map<Integer, NodeContact> contacts = new LinkedHashMap<>();
+        for (ShardMap.Node node : known.nodes()) {
+            NodeRun.State state = processes.stateOf(node.name());
+            NodeCondition condition = state == NodeRun.State.PAUSED ? NodeCondition.PAUSED : NodeCondition.DOWN;
+            contacts.put(node.nodeId(), new NodeContact(NodeReport.ofUnresponsive(condition), state, false));
+        }
+        return CompletableFuture.completedFuture(Diagnosis.of(known, contacts, List.of()));
     }
 
     /** Returns whether commands such as {@code start} apply to the cluster's nodes. */
@@ -58,7 +124,7 @@ public record ClusterDiagnoser(@Nullable Processes processes) {
         if (view.map().isOfPrograms()) {
             return CompletableFuture.completedFuture(diagnose(view));
         }
-        boolean isSettled = view.isHealthy();
+        boolean isSettled = view.isSettled();
         return view.<Vitals>queryEachNode(
                         id -> isSettled && !view.node(id).status().replicas().isEmpty()
                                 ? CompletableFuture.completedFuture(null)

@@ -18,7 +18,7 @@ public final class ClusterSelection {
     private @Nullable String pinnedName;
     private @Nullable ClusterConnection connection;
     private @Nullable ClusterConnection colocatedConnection;
-    private int colocatedNodeId;
+    private volatile int colocatedNodeId;
 
     ClusterSelection(Shell shell) {
         this.shell = shell;
@@ -131,6 +131,11 @@ public final class ClusterSelection {
             existing.close();
         }
         return next;
+    }
+
+    /** Returns the node at which {@code client at} has placed the client, or 0. Any thread may call this. */
+    public int colocatedNodeId() {
+        return colocatedNodeId;
     }
 
     void colocateWith(int nodeId) {

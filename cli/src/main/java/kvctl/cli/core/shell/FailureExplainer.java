@@ -1,7 +1,9 @@
 package kvctl.cli.core.shell;
 
+import java.util.List;
 import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.shell.FailureExplanation.FailedRequest;
 import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.client.KvException;
@@ -23,14 +25,16 @@ final class FailureExplainer {
     private static final long MAX_WARNING_AGE_MS = 60_000;
 
     private final Shell shell;
-    private final ClusterConnection connection;
+    private final ClusterConnection failed;
+    private final int colocatedNodeId;
     private final Target target;
     private boolean isExplaining;
 
-    FailureExplainer(Shell shell, ClusterConnection connection) {
+    FailureExplainer(Shell shell, ClusterConnection failed, int colocatedNodeId) {
         this.shell = shell;
-        this.connection = connection;
-        this.target = connection.targetCluster();
+        this.failed = failed;
+        this.target = failed.targetCluster();
+        this.colocatedNodeId = colocatedNodeId;
     }
 
     /**
@@ -48,6 +52,14 @@ final class FailureExplainer {
             return details.isEmpty()
                     ? none
                     : new UserException(none.code(), none.getMessage() + "\n" + details, none.hint(), error);
+        }
+        List<String> paused = code == KvException.Code.UNREACHABLE || code == KvException.Code.TIMED_OUT
+                ? shell.diagnoser(target).findPausedNodesIfHalted()
+                : List.of();
+        if (!paused.isEmpty()) {
+            return error.because((shell.isRepl() ? "kvctl" : shell.settings().commandPrefix()) + " resume all")
+                    .withExplanation("No node responds: " + DiagnosisText.list(paused, "and")
+                            + (paused.size() == 1 ? " is" : " are") + " paused.");
         }
         String warnings = code == KvException.Code.BAD_REQUEST ? "" : recentProgramWarnings();
         KvException withWarnings = warnings.isEmpty() ? error : error.because(warnings);
@@ -74,6 +86,8 @@ final class FailureExplainer {
     private KvException explainWithDiagnosis(KvException error, FailedRequest request) {
         isExplaining = true;
         try {
+            // A client that is co-located with a node would mistake the nodes that it cannot reach for failed ones.
+            ClusterConnection connection = colocatedNodeId == 0 ? failed : shell.connection();
             ClusterView view = connection.fetchClusterView(connection.cachedShardMap());
             Diagnosis diagnosis = connection.diagnose(view);
             // A node of a local cluster that does not respond has usually been stopped on purpose.
@@ -83,7 +97,7 @@ final class FailureExplainer {
             String furtherHint = lost.hasNoAffectedGroups()
                     ? locateFullDisk(diagnosis)
                     : lost.referToDoctor(shell.settings().commandPrefix());
-            return new FailureExplanation(error, request, diagnosis, shell.describe(diagnosis))
+            return new FailureExplanation(error, request, diagnosis, shell.describe(diagnosis), colocatedNodeId)
                     .explain(furtherHint, !shell.console().isStderrTty());
         } catch (KvException | UserException | Shell.CancelledException e) {
             return error; // A failure to diagnose the cluster must not hide the original error.

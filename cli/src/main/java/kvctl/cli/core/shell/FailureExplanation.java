@@ -1,8 +1,11 @@
 package kvctl.cli.core.shell;
 
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.diagnosis.ShardDiagnosis;
@@ -23,10 +26,11 @@ final class FailureExplanation {
      * The request that has failed.
      *
      * @param key the key that it reads or writes, or null if it concerns the controller or several groups
+     * @param fromNodeId the node that a read was sent to, if it is positive
      */
-    record FailedRequest(Kind kind, byte @Nullable [] key) {
-        static final FailedRequest ANY = new FailedRequest(Kind.ANY, null);
-        static final FailedRequest CONTROLLER = new FailedRequest(Kind.CONTROLLER, null);
+    record FailedRequest(Kind kind, byte @Nullable [] key, int fromNodeId) {
+        static final FailedRequest ANY = new FailedRequest(Kind.ANY, null, 0);
+        static final FailedRequest CONTROLLER = new FailedRequest(Kind.CONTROLLER, null, 0);
     }
 
     /** The kinds of requests, which need different groups. */
@@ -43,12 +47,17 @@ final class FailureExplanation {
     private final Diagnosis diagnosis;
     private final DiagnosisText text;
 
+    /** The node whose faults also apply to the client, or 0. */
+    private final int clientNodeId;
+
     /** The groups that the request needs. A key that is frozen for a move needs two. */
     private final List<GroupDiagnosis> needed = new ArrayList<>();
 
     private final List<GroupDiagnosis> broken;
 
-    FailureExplanation(KvException error, FailedRequest request, Diagnosis diagnosis, DiagnosisText text) {
+    FailureExplanation(
+            KvException error, FailedRequest request, Diagnosis diagnosis, DiagnosisText text, int clientNodeId) {
+        this.clientNodeId = clientNodeId;
         this.error = error;
         this.request = request;
         this.diagnosis = diagnosis;
@@ -106,7 +115,35 @@ final class FailureExplanation {
         return explained;
     }
 
+    /** Returns the nodes of the majorities, or the node that was asked, if a fault keeps the client from reaching them. */
+    private List<Integer> findNodesBeyondReach() {
+        Stream<Integer> wanted =
+                request.fromNodeId() > 0 && !diagnosis.network().areConnected(clientNodeId, request.fromNodeId())
+                        ? Stream.of(request.fromNodeId())
+                        : needed.stream()
+                                .filter(group -> group.leaderId() == 0
+                                        || !diagnosis.network().areConnected(clientNodeId, group.leaderId()))
+                                .flatMap(group -> group.connected().stream());
+        return wanted.filter(id -> broken.isEmpty() && !diagnosis.network().areConnected(clientNodeId, id))
+                .distinct()
+                .sorted()
+                .toList();
+    }
+
+    private boolean isReadFromOutsider() {
+        int from = request.fromNodeId();
+        return from > 0
+                && needed.size() == 1
+                && !needed.get(0).members().contains(from)
+                && !needed.get(0).group().nodeIds().contains(from);
+    }
+
     private List<String> findHints() {
+        if (isReadFromOutsider()) {
+            return List.of("Its replicas are on " + text.nodeNames(needed.get(0).members(), "and") + ".");
+        } else if (!findNodesBeyondReach().isEmpty()) {
+            return List.of("'client anywhere' lets the client reach every node.");
+        }
         String remedy = broken.isEmpty() || diagnosis.map().isOfPrograms() ? null : text.remedyHint(broken);
         if (remedy != null) {
             return List.of(request.kind() == Kind.ANY ? text.describeUnavailable(broken) + " " + remedy : remedy);
@@ -118,7 +155,12 @@ final class FailureExplanation {
         if (broken.isEmpty() && isMigrationPaused) {
             return List.of(text.quoteCommand("migrate resume") + " lets the move finish.");
         }
-        return broken.isEmpty() && error.code() == KvException.Code.BUSY ? List.of() : text.causes();
+        if (broken.isEmpty() && error.code() == KvException.Code.BUSY) {
+            return List.of();
+        }
+        Set<Integer> nodeIds = new HashSet<>(Set.of(clientNodeId));
+        (broken.isEmpty() ? needed : broken).forEach(group -> nodeIds.addAll(group.members()));
+        return text.abbreviate(text.causeFinder().among(nodeIds, broken.isEmpty()));
     }
 
     private String describeOutcome(boolean isForScript) {
@@ -138,6 +180,12 @@ final class FailureExplanation {
 
     /** Returns what has kept the request from completing, or null if the diagnosis does not show it. */
     private @Nullable String describeCause() {
+        if (isReadFromOutsider()) {
+            return describeKey() + ", and " + diagnosis.map().nodeName(request.fromNodeId()) + " has no replica of it.";
+        } else if (!findNodesBeyondReach().isEmpty()) {
+            return "This client is at " + diagnosis.map().nodeName(clientNodeId) + ", which is cut off from "
+                    + text.nodeNames(findNodesBeyondReach(), "and") + ".";
+        }
         // The client knows best why a request id has expired, and which groups a request without a key has needed.
         if (request.kind() == Kind.ANY
                 || request.kind() == Kind.WRITE

@@ -7,12 +7,10 @@ import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.output.MessageWrapper;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.health.NodeCondition;
 import kvctl.node.health.NodeReport;
 import kvctl.protocol.FaultEffect;
-import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
@@ -22,7 +20,6 @@ import org.jspecify.annotations.Nullable;
  */
 public record FaultReporter(Shell shell) {
     private static final long POLL_INTERVAL_MS = 50;
-    private static final String TOTAL_OUTAGE = "Reads and writes will fail: no node responds.";
 
     /** Prints a sentence in place of a table, or as a note if standard output is for a program. */
     public void print(String sentence) {
@@ -42,27 +39,10 @@ public record FaultReporter(Shell shell) {
     }
 
     /** Prints what the faults do to reads and writes, now that one has been added. */
-    public void printEffect(ShardMap map) {
-        try {
-            ClusterConnection connection = shell.connection();
-            if (areAllProcessesHalted(map)) {
-                print(TOTAL_OUTAGE); // A request to paused nodes would wait for its whole timeout.
-            } else if (usesQuorums()) {
-                print(shell.describe(connection.diagnose(connection.fetchClusterView(map)))
-                        .effect());
-            }
-        } catch (KvException | UserException e) {
-            print(TOTAL_OUTAGE);
+    public void printEffect(Diagnosis diagnosis) {
+        if (usesQuorums()) {
+            print(shell.describe(diagnosis).effect());
         }
-    }
-
-    private boolean areAllProcessesHalted(ShardMap map) {
-        ClusterDir dir = shell.connection().targetCluster().dir();
-        return dir != null
-                && map.nodes().stream()
-                        .allMatch(node -> dir.run(node.name())
-                                .filter(run -> run.now() != NodeRun.State.RUNNING)
-                                .isPresent());
     }
 
     /** Prints the command, given without {@code kvctl}, that undoes what has just been done. */

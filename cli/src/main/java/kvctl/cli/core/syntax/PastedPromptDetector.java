@@ -105,7 +105,7 @@ public final class PastedPromptDetector {
                 && token.endsWith(">")
                 && token.chars()
                         .limit(token.length() - 1L)
-                        .allMatch(c -> Character.isLetterOrDigit(c) || "._-:,[]".indexOf(c) >= 0);
+                        .allMatch(c -> Character.isLetterOrDigit(c) || "._-:,[]@".indexOf(c) >= 0);
     }
 
     /** Returns whether the token, starting at index {@code from}, has the form {@code 3/3} or {@code 3/3>}. */

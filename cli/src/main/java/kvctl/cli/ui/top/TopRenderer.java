@@ -193,17 +193,20 @@ public final class TopRenderer {
                 .filter(node -> node.condition() == NodeCondition.UP)
                 .count();
         String nodes = !responds
-                ? "no node responds; waiting for one"
+                ? diagnosis.areAllNodesPaused() ? "all nodes are paused" : "no node responds; waiting for one"
                 : up == all ? "all " + all + " nodes up" : up + " of " + all + " nodes up";
         long available = countAvailableShards();
         int shards = snapshot.map().shardGroups().length;
         boolean hasOutage = !responds || available < shards;
         boolean isAnyUnknown = diagnosis.groups().stream().anyMatch(group -> group.state() == State.UNKNOWN);
         boolean isPaused = diagnosis.areMovesPaused();
+        long led = diagnosis.shards().stream()
+                .filter(shard -> shard.server() != null && shard.server().leaderId() != 0)
+                .count();
         String summary = nodes
                 + (responds && hasOutage
-                        ? "; " + available + " of " + Words.formatCount(shards, "shard")
-                                + (isAnyUnknown ? " known to be" : "") + " available"
+                        ? "; " + (isAnyUnknown ? led : available) + " of " + Words.formatCount(shards, "shard")
+                                + (isAnyUnknown ? " with a known leader" : " available")
                         : "")
                 + (responds && isPaused ? "; migrations are paused" : "");
         String name = TextWidth.truncate(
@@ -211,7 +214,9 @@ public final class TopRenderer {
         return console.colorize(Color.BOLD, name)
                 + " ".repeat(COLUMN_GAP)
                 + console.colorize(
-                        hasOutage ? Color.RED : up < all ? Color.YELLOW : Color.PLAIN,
+                        hasOutage && !(responds && diagnosis.isWritable())
+                                ? Color.RED
+                                : hasOutage || up < all ? Color.YELLOW : Color.PLAIN,
                         TextWidth.truncate(summary, columns - TextWidth.displayWidth(name) - COLUMN_GAP));
     }
 
@@ -273,9 +278,9 @@ public final class TopRenderer {
                 + console.colorize(color, TextWidth.truncate(availability, rest));
     }
 
-    private static String describeAvailability(GroupDiagnosis group, @Nullable String frozenShards) {
+    private String describeAvailability(GroupDiagnosis group, @Nullable String frozenShards) {
         if (group.state() == State.UNKNOWN) {
-            return group.state().word() + ": writes may fail";
+            return new DiagnosisText(diagnosis, "").describeState(group);
         } else if (group.state() != State.AVAILABLE) {
             return group.state().word() + (group.needsRepair() ? ": writes fail" : ": writes wait");
         } else if (frozenShards != null) {

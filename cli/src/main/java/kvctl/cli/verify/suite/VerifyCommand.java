@@ -254,7 +254,7 @@ public final class VerifyCommand implements Callable<Integer> {
                 HEALTH_TIMEOUT_MS,
                 POLL_INTERVAL_MS,
                 () -> connection.fetchClusterView(connection.shardMap()),
-                ClusterView::isHealthy);
+                ClusterView::isSettled);
         String problem = view.unhealthyReason();
         if (problem == null && connection.admin().awaitMigrations(HEALTH_TIMEOUT_MS, remaining -> remaining == 0) > 0) {
             problem = "shards or replicas are still moving";

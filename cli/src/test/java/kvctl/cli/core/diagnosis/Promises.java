@@ -56,7 +56,7 @@ final class Promises {
         }
         if (text.contains("other keys are available")) {
             EXCEPTION.matcher(text).results().forEach(match -> excepted.addAll(shardsOf(match.group(1))));
-            boolean exceptsMoves = text.contains("frozen") || text.contains("the source of a move");
+            boolean exceptsMoves = text.contains("frozen");
             assertThat(probe.failedPuts())
                     .as("%s says that the other keys are available", view)
                     .allMatch(shard -> excepted.contains(shard) || exceptsMoves && map.taker(shard) != null);

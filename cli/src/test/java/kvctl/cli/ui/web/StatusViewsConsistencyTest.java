@@ -206,7 +206,7 @@ final class StatusViewsConsistencyTest {
         assertThat(leader != null)
                 .as("the leader keeps its role until it detects the failure")
                 .isEqualTo(scenario.tolerableFailures >= 0 || afterMs < SETTLE_TIME_MS);
-        assertThat(view.isHealthy())
+        assertThat(view.isSettled())
                 .as("wait healthy: %s", view.unhealthyReason())
                 .isEqualTo(scenario == Scenario.HEALTHY);
         assumeTrue(page != null, Chromium.NOT_INSTALLED_MESSAGE);

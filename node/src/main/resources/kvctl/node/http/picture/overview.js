@@ -64,7 +64,7 @@ export class OverviewView {
         update(cells[i].lastChild, 'lag', lag ? ` ${compactNumber.format(lag)} behind` : '');
       });
       update(shards, 'number', group.id ? String(group.shards) : '');
-      update(rate, `number ${group.problem ? 'bad' : ''}`, group.problem || group.note || (group.id ? group.rate.toLocaleString('en') : ''));
+      update(rate, `number ${group.problem ? 'bad' : ''}`, group.problem || !group.leaderId && group.note.split(' for ')[0] || (group.id ? group.rate.toLocaleString('en') : ''));
     });
   }
 

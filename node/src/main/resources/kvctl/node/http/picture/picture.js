@@ -392,7 +392,7 @@ function groupStatus(scene, frame) {
   const name = truncate(fullName, 90, 17, 700);
   const quorum = frame.groups?.find(each => each.id === id); // Missing on a node's home page, which has only a partial view.
   if (neutralState(quorum)) {
-    return [`${id ? name : 'the controller'}: ${quorum.state}`, false, true];
+    return [`${id ? name : 'the controller'}: ${neutralState(quorum)}`, false, true];
   }
   if (quorum?.state === 'full') {
     return [`${id ? name : 'the controller'} is full: writes fail`, true];

@@ -5,9 +5,9 @@ import {isUnobserved} from './scene.js';
 export const SLOT_COUNT = 16384;
 const KNOWN_GROUP_STATES = new Set(['available', 'electing a leader', 'full', 'no majority']);
 
-/** Returns a group's state if it says neither that the group works nor that it fails, such as 'unknown', and otherwise ''. */
+/** Returns what was observed of a group whose future is unknown, such as 'committing writes', and otherwise ''. */
 export function neutralState(diagnosis) {
-  return !diagnosis || KNOWN_GROUP_STATES.has(diagnosis.state) ? '' : diagnosis.state;
+  return !diagnosis || KNOWN_GROUP_STATES.has(diagnosis.state) ? '' : diagnosis.observed ?? diagnosis.state;
 }
 
 /** Returns a key's hash slot, as Shards.hashSlot does: the CRC16 of the key or of its {tag}. */
@@ -93,9 +93,12 @@ export function describeAvailability({map, shards, groups, controller, hasLoad})
   if (controller?.problem) {
     return [`the controller ${describeProblem(controller)}`, true];
   }
-  const note = groups.find(group => group.note && group.shards)?.note;
+  const note = groups.filter(group => group.note && group.shards).toSorted((one, other) => !!one.leaderId - !!other.leaderId)[0]?.note;
   if (note) {
-    return [`${shards.filter(shard => shard.server?.note === note).length} of ${formatCount(shards.length, 'shard')}: ${note}`, false, true];
+    const kindOf = text => text?.split(' for ')[0]; // Groups lose their leaders at slightly different times.
+    const count = shards.filter(shard => kindOf(shard.server?.note) === kindOf(note)).length;
+    const isLeaderless = kindOf(note) === 'no leader';
+    return [count === shards.length && note !== 'unknown' ? note : `${count} of ${formatCount(shards.length, 'shard')}: ${kindOf(note)}`, isLeaderless, !isLeaderless];
   }
   if (!groups.every(group => group.isKnown) || !hasLoad && shards.some(shard => shard.target)) { // One node cannot tell.
     return [`${formatCount(shards.length, 'shard')} · configuration ${map.number}`, false];

@@ -29,7 +29,8 @@ public record NodeReport(
         @Nullable NodeStatus status,
         List<Vitals.Link> links,
         List<MigrationStatus> migrations,
-        boolean isConnecting) {
+        boolean isConnecting,
+        ReplicaActivity activity) {
     /** The time within which a node that has started is connected to all peers that it can reach. */
     public static final long CONNECT_TIME_MS = 3_000;
 
@@ -50,7 +51,7 @@ public record NodeReport(
 
     /** Returns the report of a node that does not respond. */
     public static NodeReport ofUnresponsive(NodeCondition condition) {
-        return new NodeReport(condition, Map.of(), null, List.of(), List.of(), false);
+        return new NodeReport(condition, Map.of(), null, List.of(), List.of(), false, ReplicaActivity.NONE);
     }
 
     /** Returns the report of a node that has responded to a status request. */
@@ -63,7 +64,13 @@ public record NodeReport(
         }
         boolean isConnecting = status.uptimeMs() > 0 && status.uptimeMs() < CONNECT_TIME_MS;
         return new NodeReport(
-                conditionOf(replicas.values(), status), replicas, status, List.of(), List.of(), isConnecting);
+                conditionOf(replicas.values(), status),
+                replicas,
+                status,
+                List.of(),
+                List.of(),
+                isConnecting,
+                ReplicaActivity.NONE);
     }
 
     /** Returns the report of a node whose replicas are polled more often than its status. */
@@ -77,7 +84,13 @@ public record NodeReport(
                     each.groupId(), new Replica(each.role(), each.term(), each.leaderId(), each.lastIndex(), peers));
         }
         return new NodeReport(
-                conditionOf(replicas.values(), status), replicas, status, List.of(), List.of(), isConnecting);
+                conditionOf(replicas.values(), status),
+                replicas,
+                status,
+                List.of(),
+                List.of(),
+                isConnecting,
+                ReplicaActivity.NONE);
     }
 
     private static NodeCondition conditionOf(Collection<Replica> replicas, @Nullable NodeStatus status) {
@@ -91,11 +104,15 @@ public record NodeReport(
     }
 
     public NodeReport with(List<Vitals.Link> newLinks, List<MigrationStatus> newMigrations) {
-        return new NodeReport(condition, replicas, status, newLinks, newMigrations, isConnecting);
+        return new NodeReport(condition, replicas, status, newLinks, newMigrations, isConnecting, activity);
+    }
+
+    public NodeReport withActivity(ReplicaActivity newActivity) {
+        return new NodeReport(condition, replicas, status, links, migrations, isConnecting, newActivity);
     }
 
     public NodeReport withCondition(NodeCondition newCondition, Map<Integer, Replica> newReplicas) {
-        return new NodeReport(newCondition, newReplicas, status, links, migrations, isConnecting);
+        return new NodeReport(newCondition, newReplicas, status, links, migrations, isConnecting, activity);
     }
 
     /** Returns whether the node has reported its connection to a peer, and in the given state. */

@@ -1,0 +1,54 @@
+package kvctl.node.health;
+
+import java.util.HashMap;
+import java.util.Map;
+import kvctl.protocol.NodeSight;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What successive polls have shown of a node's replicas: when each last applied a write, and when it lost its leader.
+ * Views report this where a fault makes the future of a group unpredictable. All times are on the node's clock.
+ */
+public record ReplicaActivity(
+        @Nullable NodeSight latest, Map<Integer, Long> lastWriteMs, Map<Integer, Long> leaderLostMs) {
+
+    public static final ReplicaActivity NONE = new ReplicaActivity(null, Map.of(), Map.of());
+
+    private static final long RECENT_WRITE_MS = 2_000;
+
+    /** Returns the activity after one more poll. */
+    public ReplicaActivity after(NodeSight poll) {
+        Map<Integer, Long> writes = new HashMap<>(lastWriteMs);
+        Map<Integer, Long> losses = new HashMap<>(leaderLostMs);
+        for (NodeSight.Event event : poll.events()) {
+            if (event.kind().equals("silence") || event.kind().equals("steps-down")) {
+                losses.put(event.groupId(), event.atMs());
+            }
+        }
+        for (NodeSight.Replica replica : poll.replicas()) {
+            NodeSight.Replica before = latest == null ? null : latest.replica(replica.groupId());
+            if (before != null && replica.writes() > before.writes()) {
+                writes.put(replica.groupId(), poll.nowMs());
+            }
+            if (replica.leaderId() != 0) {
+                losses.put(replica.groupId(), poll.nowMs());
+            }
+        }
+        writes.keySet().removeIf(groupId -> poll.replica(groupId) == null);
+        losses.keySet().removeIf(groupId -> poll.replica(groupId) == null);
+        return new ReplicaActivity(poll, writes, losses);
+    }
+
+    public boolean hasRecentWrite(int groupId) {
+        return ageMs(lastWriteMs.get(groupId)) < RECENT_WRITE_MS;
+    }
+
+    /** Returns the time since the replica last knew a leader, or {@code Long.MAX_VALUE} if that was not observed. */
+    public long leaderlessMs(int groupId) {
+        return ageMs(leaderLostMs.get(groupId));
+    }
+
+    private long ageMs(@Nullable Long atMs) {
+        return latest == null || atMs == null ? Long.MAX_VALUE : latest.nowMs() - atMs;
+    }
+}
