@@ -22,6 +22,9 @@ final class DiskChecker {
     /** The cleaner, a migration and a snapshot may each copy the data that was already stored. */
     private static final int MAX_COPIES_OF_STORED_DATA = 4;
 
+    /** A migration writes its shards again, and the cleaner then moves the rows around those that the source has deleted. */
+    private static final int MAX_COPIES_BY_MIGRATION = 2;
+
     private static final long WRITE_ALLOWANCE_BYTES = 64_000_000;
 
     /** A node counts as idle after this time without a write. It is longer than a node delays a flush. */
@@ -108,8 +111,10 @@ final class DiskChecker {
      * Compares the bytes that nodes and clients have written since the start of each phase, so that a phase with large
      * values does not hide the amplification of a later one. Only the node that wrote the least counts, because the
      * others may have been catching up. Returns a summary.
+     *
+     * @param migrationPhase the index of the phase in which shards began to move, or -1
      */
-    String checkWriteAmplification(long writtenBytes) {
+    String checkWriteAmplification(long writtenBytes, int migrationPhase) {
         updateAppendedBytes();
         long highestPercent = 0;
         for (int i = 0; i < baselines.size(); i++) {
@@ -120,8 +125,11 @@ final class DiskChecker {
                     .min()
                     .orElseThrow();
             long byClients = writtenBytes - baseline.acknowledgedBytes();
+            long storedBeforeMigration =
+                    migrationPhase > i ? baselines.get(migrationPhase).liveBytes() - baseline.liveBytes() : 0;
             long limit = MAX_WRITE_AMPLIFICATION * byClients
                     + MAX_COPIES_OF_STORED_DATA * baseline.liveBytes()
+                    + MAX_COPIES_BY_MIGRATION * Math.max(0, storedBeforeMigration)
                     + WRITE_ALLOWANCE_BYTES;
             highestPercent = Math.max(highestPercent, 100 * byNode / limit);
             if (byNode > limit) {

@@ -168,7 +168,9 @@ final class SeedRun {
             } else {
                 if (!scenario.layout().isInMemory()) {
                     summary.add(disk.awaitIdle(liveData, options.idleTimeout()));
-                    summary.add(disk.checkWriteAmplification(writtenBytes));
+                    boolean migrates = scenario.background() == BackgroundOperation.JOIN
+                            || scenario.background() == BackgroundOperation.LEAVE;
+                    summary.add(disk.checkWriteAmplification(writtenBytes, migrates ? scenario.backgroundPhase() : -1));
                 }
                 monitor.checkAllNodes();
             }
