@@ -11,6 +11,7 @@ import java.util.function.Supplier;
 import kvctl.cli.command.launch.LocalNodeProcessControl;
 import kvctl.cli.command.repl.Repl;
 import kvctl.cli.command.script.ScriptRunner;
+import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.options.TildeExpansion;
 import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
@@ -35,6 +36,8 @@ import picocli.CommandLine.Model.CommandSpec;
  * loaded lazily, so running one command does not pay the startup cost of all the others.
  */
 public final class CommandDispatcher implements CommandRunner {
+    private static final String MAX_WAIT = "--max-wait";
+
     private final Shell shell;
     private final Map<String, CommandLine> cachedTrees = new HashMap<>();
 
@@ -89,6 +92,7 @@ public final class CommandDispatcher implements CommandRunner {
     }
 
     private int expandTildesAndExecute(CommandLine tree, String... args) {
+        Long outerDeadlineMs = shell.waitDeadlineMs();
         InterruptPolicy outerPolicy = shell.interruptPolicy();
         boolean outerMayHaveTakenEffect = shell.errorReporter().mayHaveTakenEffect();
         // The steps of "cluster up --apply" report errors on its behalf. Other nested commands have their own outcome.
@@ -96,6 +100,7 @@ public final class CommandDispatcher implements CommandRunner {
         try {
             return tree.execute(TildeExpansion.expandArguments(shell, tree.getCommandSpec(), args));
         } finally {
+            shell.setWaitDeadlineMs(outerDeadlineMs);
             shell.setInterruptPolicy(outerPolicy);
             shell.errorReporter().setMayHaveTakenEffect(outerMayHaveTakenEffect);
         }
@@ -300,6 +305,15 @@ public final class CommandDispatcher implements CommandRunner {
         Object instance = instantiateCommand(row, parent);
         CommandLine command = new CommandLine(instance);
         acceptPrefixOption(command.getCommandSpec());
+        if (row.hasMaxWait()) {
+            command.getCommandSpec()
+                    .addOption(CommandLine.Model.OptionSpec.builder(MAX_WAIT)
+                            .paramLabel("TIME")
+                            .type(Long.class)
+                            .converters(new DurationConverter())
+                            .description("Wait at most this long for moves and replicas.")
+                            .build());
+        }
         CommandTable.subcommandsOf(row.name()).stream()
                 .filter(child -> isIncluded.test(child.name()))
                 .forEach(
@@ -446,6 +460,9 @@ public final class CommandDispatcher implements CommandRunner {
             // A command that runs as a step of another one keeps the policy of the outer command.
             if (row != null && shell.interruptPolicy() == InterruptPolicy.QUICK) {
                 shell.setInterruptPolicy(row.interruptPolicy());
+            }
+            if (last.hasMatchedOption(MAX_WAIT)) {
+                shell.setWaitDeadlineMs(shell.clock().nowNs() / 1_000_000 + last.matchedOptionValue(MAX_WAIT, 0L));
             }
             return new CommandLine.RunLast().execute(result);
         }

@@ -147,6 +147,7 @@ final class HelpTopics {
             demo (g1: electing a leader)> requests to g1 wait until it has a leader
             demo (no majority)>           requests fail until more nodes reach each other
             demo (2 faults)>              2 other faults are active; 'faults' lists them
+            demo@n1>                      'client at n1' has placed this client at n1
             demo (status is stale)>       this status is more than 3 seconds old""";
 
     private HelpTopics() {}

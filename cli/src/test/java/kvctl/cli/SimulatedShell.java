@@ -14,10 +14,9 @@ import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
-import kvctl.cli.core.options.LiveClusterInfo;
-import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.KvClient;
 import kvctl.client.Transport;
@@ -30,11 +29,9 @@ import picocli.CommandLine;
 
 /**
  * Runs the real CLI commands against a {@link SimulatedCluster}. Runs are deterministic: the same seed and command
- * lines give the same result. Only the process control commands, such as {@code kill} and {@code pause}, are emulated
- * by this class.
+ * lines give the same result.
  */
 public final class SimulatedShell implements AutoCloseable {
-    private static final List<String> PROCESS_COMMANDS = List.of("kill", "start", "restart", "pause", "resume");
 
     /** Commands and options that cannot run on virtual time, because they start threads or open real sockets. */
     private static final List<String> REAL_TIME_ARGUMENTS =
@@ -120,6 +117,16 @@ public final class SimulatedShell implements AutoCloseable {
         commands = new CommandDispatcher(shell);
     }
 
+    /** Makes the following commands behave as they do at the prompt of the REPL. */
+    public void enterRepl() {
+        shell.enterReplMode();
+    }
+
+    /** Returns what the running command has printed so far. */
+    public String outputSoFar() {
+        return kv.out() + kv.err();
+    }
+
     public KvClient client() {
         return shell.connection().sendAndAwait(CompletableFuture::completedFuture);
     }
@@ -141,18 +148,7 @@ public final class SimulatedShell implements AutoCloseable {
         assertThat(args).as("arguments must work on virtual time").doesNotContainAnyElementsOf(REAL_TIME_ARGUMENTS);
         kv.outBytes.reset();
         kv.errBytes.reset();
-        int code = 0;
-        if (line.equals("mend")) {
-            List<String> nodes =
-                    cluster.map().nodes().stream().map(ShardMap.Node::name).toList();
-            cluster.resume(nodes);
-            cluster.start(nodes);
-            code = commands.run("mend", "--wait", "0");
-        } else if (PROCESS_COMMANDS.contains(args.get(0))) {
-            emulateProcessCommand(args.get(0), args.subList(1, args.size()));
-        } else {
-            code = commands.run(addSeedIfMissing(args));
-        }
+        int code = commands.run(addSeedIfMissing(args));
         shell.console().flush();
         HintChecker.checkStderr(kv.err());
         return new CommandResult(line, code, kv.out(), kv.err());
@@ -174,27 +170,16 @@ public final class SimulatedShell implements AutoCloseable {
     /** Appends a deterministic {@code --seed} option if the command would otherwise choose a random seed. */
     private String[] addSeedIfMissing(List<String> args) {
         List<String> all = new ArrayList<>(args);
-        boolean acceptsSeed =
-                COMMAND_TREE.getSubcommands().get(args.get(0)).getCommandSpec().findOption("--seed") != null;
+        boolean acceptsSeed = COMMAND_TREE
+                        .getSubcommands()
+                        .get(args.get(CommandTable.indexOfCommand(args.toArray(String[]::new))))
+                        .getCommandSpec()
+                        .findOption("--seed")
+                != null;
         if (acceptsSeed && !args.contains("--seed")) {
             all.addAll(List.of("--seed", Integer.toString(random.nextInt(1_000))));
         }
         return all.toArray(String[]::new);
-    }
-
-    private void emulateProcessCommand(String command, List<String> selectors) {
-        shell.resetSettings();
-        List<String> nodes = new NodeSelector(new LiveClusterInfo(shell), random).select(selectors);
-        switch (command) {
-            case "kill" -> cluster.kill(nodes);
-            case "start" -> cluster.start(nodes);
-            case "pause" -> cluster.pause(nodes);
-            case "resume" -> cluster.resume(nodes);
-            default -> {
-                cluster.kill(nodes);
-                cluster.start(nodes);
-            }
-        }
     }
 
     @Override

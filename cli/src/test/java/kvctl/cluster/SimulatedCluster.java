@@ -1,15 +1,21 @@
 package kvctl.cluster;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
+import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import kvctl.cli.command.launch.ClusterLock;
+import kvctl.cli.command.launch.NodeProcesses;
 import kvctl.cli.core.shell.ClusterDiagnoser;
 import kvctl.client.KvClient;
 import kvctl.client.Transport;
@@ -31,7 +37,7 @@ import kvctl.sim.Simulation;
  * thread. It is deterministic: the same seed produces the same run. A violated simulator invariant aborts the run with
  * a {@code RuleViolationException}.
  */
-public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Processes {
+public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Processes, NodeProcesses {
     private static final int SHARDS = 12;
     /**
      * The possible numbers of log entries after which a snapshot is taken and the log is compacted. The seed selects
@@ -40,11 +46,16 @@ public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Process
     private static final int[] SNAPSHOT_ENTRIES = {200, 8, 50};
 
     private static final long WAIT_TIMEOUT_MS = 120_000;
+    private static final long START_TIME_MS = 300;
 
     private final SimKvCluster cluster;
     private final ShardMap map;
     private final SimKvCluster.Client adminClient;
     private final ClusterFaultManager faults;
+    private final RandomGenerator random;
+
+    /** The state of each node that a command has ended. Any other node that is down has crashed. */
+    private final Map<String, NodeRun.State> exits = new HashMap<>();
 
     /**
      * Starts all nodes and waits until the groups have leaders.
@@ -82,6 +93,7 @@ public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Process
         Topology topology = new Topology(
                 base.cluster(), SHARDS, nodes, base.controller(), base.groups(), base.service(), placement);
         cluster = new SimKvCluster(new Simulation(seed), topology, false);
+        random = new SplittableRandom(seed);
         map = topology.shardMap();
         adminClient = cluster.newClient();
         faults = new ClusterFaultManager(adminClient.kv(), map, this);
@@ -159,18 +171,80 @@ public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Process
     @Override
     public void kill(Collection<String> nodes) {
         nodes.forEach(node -> cluster.crashNode(map.nodeId(node)));
+        nodes.forEach(node -> exits.put(node, NodeRun.State.KILLED));
+    }
+
+    @Override
+    public void stop(Collection<String> nodes) {
+        kill(nodes);
+        nodes.forEach(node -> exits.put(node, NodeRun.State.STOPPED));
     }
 
     @Override
     public void start(Collection<String> nodes) {
+        nodes.forEach(exits::remove);
         nodes.forEach(node -> cluster.startNode(map.nodeId(node)));
     }
 
+    @Override
+    public void start(List<Topology.Node> nodes, long waitMs) {
+        start(nodes.stream().map(Topology.Node::name).toList());
+        runFor(Math.min(waitMs, START_TIME_MS));
+    }
+
+    @Override
+    public void restart(List<Topology.Node> nodes, WhileStoppedAction whileStopped, long waitMs) throws IOException {
+        stop(nodes.stream().map(Topology.Node::name).toList());
+        whileStopped.run();
+        start(nodes, waitMs);
+    }
+
+    @Override
+    public Topology topology() {
+        return cluster.topology();
+    }
+
+    @Override
+    public long pid(String node) {
+        return stateOf(node).alive() ? map.nodeId(node) : 0;
+    }
+
+    @Override
+    public Survey pollRunningNodes(long timeoutMs) {
+        return look(
+                nodeNames().stream()
+                        .filter(node -> stateOf(node) == NodeRun.State.RUNNING)
+                        .toList(),
+                timeoutMs);
+    }
+
+    @Override
+    public KvClient openClient() {
+        return client(null, WAIT_TIMEOUT_MS);
+    }
+
+    @Override
+    public ClusterDiagnoser diagnoser() {
+        return new ClusterDiagnoser(this);
+    }
+
+    @Override
+    public RandomGenerator random() {
+        return random;
+    }
+
+    @Override
+    public <T> T withLock(ClusterLock.LockedAction<T> action) throws IOException {
+        return action.run();
+    }
+
     /** Pauses the nodes, simulating SIGSTOP. */
+    @Override
     public void pause(Collection<String> nodes) {
         servers(nodes).filter(SimServer::isUpAndNotPaused).forEach(SimServer::pause);
     }
 
+    @Override
     public void resume(Collection<String> nodes) {
         servers(nodes).filter(SimServer::isPaused).forEach(SimServer::resume);
     }
@@ -178,7 +252,9 @@ public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Process
     @Override
     public NodeRun.State stateOf(String node) {
         SimServer server = cluster.server(map.nodeId(node));
-        return server.isPaused() ? NodeRun.State.PAUSED : server.isUp() ? NodeRun.State.RUNNING : NodeRun.State.KILLED;
+        return server.isPaused()
+                ? NodeRun.State.PAUSED
+                : server.isUp() ? NodeRun.State.RUNNING : exits.getOrDefault(node, NodeRun.State.DIED);
     }
 
     @Override

@@ -71,6 +71,11 @@ public final class KvctlRunner {
 
     /** The exit code, standard output and standard error of a finished command. */
     public record CommandResult(int code, String out, String err) {
+        /** Drops the announcements of waits, because the load of the machine decides whether they appear. */
+        public CommandResult {
+            err = withoutAnnouncements(err);
+        }
+
         CommandResult assertSuccess() {
             assertThat(code).as("%s%n%s", out, err).isZero();
             return this;
@@ -385,5 +390,9 @@ public final class KvctlRunner {
                 return base;
             }
         }
+    }
+
+    static String withoutAnnouncements(String output) {
+        return output.replaceAll("(?m)^Waiting for (?!.*lock).*\\.\\R", "");
     }
 }

@@ -8,6 +8,8 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.process.LocalNodes;
 import kvctl.cluster.view.Poll;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.Network;
 import kvctl.protocol.Fault;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
@@ -54,11 +56,11 @@ final class LinkCuts {
 
     /** Returns true if the node has intact links to a running majority of the group, counting the node itself. */
     boolean canReachMajority(int nodeId, ShardMap.Group group) {
-        long reachable = group.nodeIds().stream()
-                .filter(other -> other == nodeId || !rules.contains(new Fault.Cut(nodeId, other)))
-                .filter(other -> isRunning(nodes.topology().node(other).name()))
-                .count();
-        return reachable >= group.majority();
+        Network network = Network.ofRules(rules);
+        return GroupDiagnosis.isMajority(
+                group,
+                id -> network.areConnected(nodeId, id)
+                        && isRunning(nodes.topology().node(id).name()));
     }
 
     /**

@@ -22,6 +22,7 @@ import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Survey;
 import kvctl.cluster.view.Time;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.FaultStatus;
@@ -360,10 +361,8 @@ public final class NodeStartupCoordinator {
                 .toList();
         boolean isStartingAll = processes.size() == topology.present().size();
         boolean hasMajority = topology.shardMap().dataGroups().stream()
-                .anyMatch(group -> group.nodeIds().stream()
-                                .filter(id -> others.contains(topology.node(id).name()))
-                                .count()
-                        >= group.majority());
+                .anyMatch(group -> GroupDiagnosis.isMajority(
+                        group, id -> others.contains(topology.node(id).name())));
         return isStartingAll && hasMajority
                 ? "kvctl start " + String.join(" ", others) + " -c " + dir.name() + " starts the others without it"
                 : null;

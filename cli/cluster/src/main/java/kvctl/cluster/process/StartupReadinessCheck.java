@@ -5,10 +5,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiPredicate;
 import java.util.stream.Collectors;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.NetworkPartitions;
 import kvctl.cluster.view.Survey;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeStatus;
@@ -124,7 +126,7 @@ public record StartupReadinessCheck(Survey survey, ShardMap map, Set<String> sta
         if (leader == null && isChangingMembership(group)) {
             return null;
         }
-        if (leader == null && voters.size() < group.majority()) {
+        if (leader == null && !GroupDiagnosis.isMajority(group, id -> voters.contains(map.nodeName(id)))) {
             return new ElectionBlocker("no leader in ", ": " + describeUnavailableMembers(group));
         }
         List<String> waiting = startedMembers(group).stream()
@@ -140,14 +142,14 @@ public record StartupReadinessCheck(Survey survey, ShardMap map, Set<String> sta
                 : waiting.stream()
                         .map(node -> List.of(nodeId(node), nodeId(leader)))
                         .toList();
-        int needed = leader == null ? group.majority() : 2;
         List<Fault> rules = NetworkPartitions.linkBlockingRules(faults, timedOut);
+        BiPredicate<Integer, Integer> areLinked = (a, b) -> rules.stream().noneMatch(rule -> rule.parts(a, b));
         if (requiredSets.stream()
-                .anyMatch(nodeIds -> nodeIds.stream()
-                        .anyMatch(a -> nodeIds.stream()
-                                        .filter(b -> rules.stream().noneMatch(rule -> rule.parts(a, b)))
-                                        .count()
-                                >= needed))) {
+                .anyMatch(ids -> leader == null
+                        ? ids.stream()
+                                .anyMatch(a ->
+                                        GroupDiagnosis.isMajority(group, b -> ids.contains(b) && areLinked.test(a, b)))
+                        : areLinked.test(ids.get(0), ids.get(1)))) {
             return null;
         }
         List<FaultStatus> blockingFaults = faults.stream()

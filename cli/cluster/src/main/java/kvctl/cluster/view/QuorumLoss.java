@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.IntPredicate;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
@@ -53,21 +54,15 @@ public record QuorumLoss(String clusterId, List<String> groups, List<String> sur
     }
 
     private static boolean keepsMajority(ClusterView view, ShardMap.Group group, IntPredicate isAbsent) {
-        return group.nodeIds().size() - countLostReplicas(view, group, isAbsent) >= group.majority();
+        return GroupDiagnosis.isMajority(group, id -> {
+            ClusterView.Node node = view.node(id);
+            NodeStatus.Replica replica = node == null ? null : node.replica(group.groupId());
+            return replica == null ? node == null || node.isUp() || !isAbsent.test(id) : !hasLostData(replica);
+        });
     }
 
     private static boolean hasLostData(NodeStatus.Replica replica) {
         return replica.is(Role.FORGETFUL) || replica.is(Role.WIPED);
-    }
-
-    private static long countLostReplicas(ClusterView view, ShardMap.Group group, IntPredicate isAbsent) {
-        return group.nodeIds().stream()
-                .map(view::node)
-                .filter(Objects::nonNull)
-                .filter(node -> node.isUp()
-                        ? node.replica(group.groupId()) != null && hasLostData(node.replica(group.groupId()))
-                        : isAbsent.test(node.info().nodeId()))
-                .count();
     }
 
     /**

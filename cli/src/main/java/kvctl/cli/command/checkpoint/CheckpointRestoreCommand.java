@@ -6,8 +6,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.ClusterStartPlan;
-import kvctl.cli.command.launch.LocalNodeStarter;
-import kvctl.cli.command.node.NodeProcessCommand;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -75,7 +74,7 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
+        long waitMs = LocalNodeProcesses.startTimeoutMs(shell, wait);
         ClusterDir dir = shell.selection().localCluster();
         Checkpoint checkpoint = Checkpoint.requireExisting(dir, name);
         CheckpointManifest manifest = checkpoint.manifest();
@@ -106,7 +105,9 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
             throws IOException {
         Topology topology = buildRestoredTopology(dir, checkpoint);
         List<Endpoints.Node> nodes = dir.endpoints().nodes();
-        ShardMap latestMap = NodeProcessCommand.pollRunningNodes(shell, dir).map();
+        ShardMap latestMap = new LocalNodeProcesses(shell, dir, topology)
+                .pollRunningNodes(shell.settings().requestTimeoutMs())
+                .map();
         CheckpointSaveCommand.requireAllNodesLocal(dir, latestMap);
         try (CheckpointRestore swap = new CheckpointRestore(checkpoint, topology, () -> shell.sleep(0))) {
             killNodesAndSwapFiles(
@@ -117,7 +118,7 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
         }
         boolean succeeded = false;
         try {
-            new CheckpointRestorer(new LocalNodeStarter(shell, dir, topology), manifest, waitMs)
+            new CheckpointRestorer(new LocalNodeProcesses(shell, dir, topology), manifest, waitMs)
                     .restoreRuntimeState(latestMap == null ? 0 : latestMap.revision());
             succeeded = true;
         } finally {
@@ -161,7 +162,7 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
     private static Topology buildRestoredTopology(ClusterDir dir, Checkpoint checkpoint) {
         try {
             Topology topology = ClusterStartPlan.mergeStoredMembersWithSettings(
-                    checkpoint.topology(), NodeProcessCommand.readTopology(dir));
+                    checkpoint.topology(), LocalNodeProcesses.readTopology(dir));
             // Validate the merged topology, because a node from the checkpoint and a current node may have the same
             // port.
             return Topology.parse("topology.yaml", topology.toYaml());

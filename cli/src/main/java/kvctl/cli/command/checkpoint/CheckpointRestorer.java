@@ -9,9 +9,10 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiPredicate;
 import java.util.stream.IntStream;
-import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.command.launch.StartupProgressPrinter;
 import kvctl.cli.core.options.LiveClusterInfo;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.RunningFaults.Answer;
 import kvctl.cluster.RunningFaults.Question;
@@ -22,6 +23,7 @@ import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.NodeStartupCoordinator;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultKind;
@@ -51,16 +53,16 @@ final class CheckpointRestorer {
 
     private final Shell shell;
     private final ClusterDir dir;
-    private final LocalNodeStarter starter;
+    private final LocalNodeProcesses processes;
     private final CheckpointManifest manifest;
     private final long waitMs;
     private final StartupProgressPrinter progress;
     private final List<Topology.Node> started = new ArrayList<>();
 
-    CheckpointRestorer(LocalNodeStarter starter, CheckpointManifest manifest, long waitMs) {
-        this.shell = starter.shell();
-        this.dir = starter.dir();
-        this.starter = starter;
+    CheckpointRestorer(LocalNodeProcesses processes, CheckpointManifest manifest, long waitMs) {
+        this.shell = processes.shell();
+        this.dir = processes.dir();
+        this.processes = processes;
         this.manifest = manifest;
         this.waitMs = waitMs;
         this.progress = new StartupProgressPrinter(shell);
@@ -72,7 +74,7 @@ final class CheckpointRestorer {
      * @param revision the revision of the newest shard map that a client may have seen
      */
     void restoreRuntimeState(long revision) throws IOException {
-        for (Topology.Node node : starter.topology().present()) {
+        for (Topology.Node node : processes.topology().present()) {
             State state = manifest.states().getOrDefault(node.name(), State.NEW);
             if (!state.alive()) {
                 persistNodeState(node.name(), state);
@@ -88,7 +90,7 @@ final class CheckpointRestorer {
             injectFaults(wave, partitions);
         }
         if (!started.isEmpty()) {
-            if (starter.topology().program() == null) {
+            if (processes.topology().program() == null) {
                 // Restoring the leaders is skipped for a user's external program, which elects its own leader and
                 // cannot transfer leadership.
                 restoreLeaders(partitions);
@@ -102,7 +104,7 @@ final class CheckpointRestorer {
     }
 
     private List<Topology.Node> nodesWithSavedState(State state) {
-        return starter.topology().present().stream()
+        return processes.topology().present().stream()
                 .filter(node -> manifest.states().get(node.name()) == state)
                 .toList();
     }
@@ -117,7 +119,7 @@ final class CheckpointRestorer {
     }
 
     private void startNodes(List<Topology.Node> nodes) throws IOException {
-        NodeStartupCoordinator boot = starter.launchWithoutWaiting(nodes, progress);
+        NodeStartupCoordinator boot = processes.launchWithoutWaiting(nodes, progress);
         if (!boot.awaitAllNodesResponding(progress.elapsedMs() + waitMs, shell::isCancelled)) {
             shell.sleep(0); // The command was cancelled, so sleep(0) throws the cancellation exception.
         }
@@ -239,18 +241,21 @@ final class CheckpointRestorer {
         Map<ShardMap.Group, Topology.Node> pending = new LinkedHashMap<>();
         manifest.leaders().forEach((name, leader) -> {
             ShardMap.Group group = map.group(name);
-            Topology.Node node = starter.topology().node(leader);
+            Topology.Node node = processes.topology().node(leader);
             if (group != null && canReachMajority(node.id(), group, partitions)) {
                 pending.put(group, node);
             }
         });
-        shell.pollUntil(waitMs, 0, () -> {
-            pending.entrySet()
-                    .removeIf(each -> shell.connection()
-                            .admin()
-                            .transferLeadership(each.getKey(), each.getValue().id(), TRANSFER_ATTEMPT_TIMEOUT_MS));
-            return pending.isEmpty();
-        });
+        new ClusterWait(shell, "the leaders of the checkpoint", obstacles -> List.of())
+                .limitedTo(waitMs)
+                .until(() -> {
+                    pending.entrySet()
+                            .removeIf(each -> shell.connection()
+                                    .admin()
+                                    .tryTransferLeadership(
+                                            each.getKey(), each.getValue().id(), TRANSFER_ATTEMPT_TIMEOUT_MS));
+                    return pending.isEmpty();
+                });
         pending.forEach((group, node) -> shell.console()
                 .printErr(node.name() + " was the leader of " + group.name()
                         + " at the checkpoint, but does not lead it yet. hint: kvctl transfer " + group.name() + " "
@@ -262,12 +267,10 @@ final class CheckpointRestorer {
      * to, because a partitioned leader keeps its followers until their election timeouts expire.
      */
     private boolean canReachMajority(int leaderId, ShardMap.Group group, List<Request.InjectFault> partitions) {
-        long reached = started.stream()
-                .map(Topology.Node::id)
-                .filter(id -> group.nodeIds().contains(id))
-                .filter(id -> id == leaderId || !arePartitionedFromEachOther(partitions, leaderId, id))
-                .count();
-        return reached >= group.majority();
+        return GroupDiagnosis.isMajority(
+                group,
+                id -> started.stream().anyMatch(node -> node.id() == id)
+                        && (id == leaderId || !arePartitionedFromEachOther(partitions, leaderId, id)));
     }
 
     /**

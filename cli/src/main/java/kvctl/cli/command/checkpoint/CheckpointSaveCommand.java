@@ -11,8 +11,8 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import kvctl.cli.command.launch.ClusterLock;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.command.node.NodeAddCommand;
-import kvctl.cli.command.node.NodeProcessCommand;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -32,6 +32,7 @@ import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.ProcessFreezer;
 import kvctl.cluster.view.Survey;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
@@ -82,7 +83,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
 
     private int save(ClusterDir dir, Checkpoint checkpoint) throws IOException {
         long startNs = System.nanoTime();
-        Topology topology = NodeProcessCommand.readTopology(dir);
+        Topology topology = LocalNodeProcesses.readTopology(dir);
         checkPreconditions(dir, checkpoint, topology);
         Map<String, State> states = new LinkedHashMap<>();
         topology.present().forEach(node -> states.put(node.name(), dir.state(node.name())));
@@ -222,12 +223,12 @@ final class CheckpointSaveCommand implements Callable<Integer> {
         ShardMap map = survey.mapOr(topology);
         for (ShardMap.Group group : map.groups()) {
             String leader = survey.leader(group.name());
-            long followers = group.nodeIds().stream()
-                    .map(id -> survey.replica(map.nodeName(id), group.name()))
-                    .filter(replica -> leader != null
-                            && isFollowerOf(replica, survey.answers().get(leader)))
-                    .count();
-            if (followers >= group.majority()) {
+            if (leader != null
+                    && GroupDiagnosis.isMajority(
+                            group,
+                            id -> isFollowerOf(
+                                    survey.replica(map.nodeName(id), group.name()),
+                                    survey.answers().get(leader)))) {
                 leaders.put(group.name(), leader);
             }
         }

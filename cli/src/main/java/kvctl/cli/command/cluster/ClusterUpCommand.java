@@ -10,7 +10,7 @@ import kvctl.cli.command.certs.NodeCertificates;
 import kvctl.cli.command.launch.BasePort;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.ClusterStartPlan;
-import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.command.launch.PortReservation;
 import kvctl.cli.command.launch.StartupProgressPrinter;
 import kvctl.cli.command.topology.TopologyDiff;
@@ -169,7 +169,7 @@ final class ClusterUpCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
+        long waitMs = LocalNodeProcesses.startTimeoutMs(shell, wait);
         Path home = KvctlHome.locate(shell.console().env());
         if (file == null && existingName != null && isTopologyFile(home, existingName)) {
             file = Path.of(TildeExpansion.expandPath(shell, existingName));
@@ -447,7 +447,7 @@ final class ClusterUpCommand implements Callable<Integer> {
             shell.printInfo("Starting '" + program.command() + "' in " + program.folder()
                     + ". It runs with your privileges: kvctl does not sandbox it.");
         }
-        Topology topology = LocalNodeStarter.resetStoppedInMemoryCluster(
+        Topology topology = LocalNodeProcesses.resetStoppedInMemoryCluster(
                 shell,
                 requestedPlan.dir(),
                 requestedPlan.topology(),
@@ -493,7 +493,7 @@ final class ClusterUpCommand implements Callable<Integer> {
         }
         // Chosen ports must stay reserved until the nodes listen.
         return !BasePort.AUTO.equals(basePort)
-                || boot.awaitAllNodesResponding(LocalNodeStarter.startTimeoutMs(shell, null), stop::isStopRequested);
+                || boot.awaitAllNodesResponding(LocalNodeProcesses.startTimeoutMs(shell, null), stop::isStopRequested);
     }
 
     /**

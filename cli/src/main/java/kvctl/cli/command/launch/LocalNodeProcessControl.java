@@ -28,7 +28,7 @@ public record LocalNodeProcessControl(Shell shell) implements RunningCluster.Pro
                     .filter(node -> !dir.state(node).alive())
                     .map(topology::node)
                     .toList();
-            new LocalNodeStarter(shell, dir, topology).start(down, 0);
+            new LocalNodeProcesses(shell, dir, topology).start(down, 0);
         });
     }
 

@@ -1,5 +1,5 @@
 /**
  * Starts the nodes of a local cluster on behalf of several commands. {@code ClusterStartPlan} decides which topology
- * applies, {@code LocalNodeStarter} starts the nodes, and {@code ClusterLock} keeps other commands out meanwhile.
+ * applies, {@code LocalNodeProcesses} starts the nodes, and {@code ClusterLock} keeps other commands out meanwhile.
  */
 package kvctl.cli.command.launch;

@@ -2,7 +2,7 @@ package kvctl.cli.command.node;
 
 import java.io.IOException;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.local.ClusterDir;
@@ -49,7 +49,10 @@ final class ClusterRestartCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         ClusterDir dir = shell.selection().localCluster(name);
+        if (name != null) {
+            shell.applySettings(shell.settings().withCluster(name));
+        }
         return new NodeProcessCommand(shell, CommandTable.lookup("restart"))
-                .applyActionToAllNodes(dir, restartOptions, LocalNodeStarter.startTimeoutMs(shell, wait));
+                .applyActionToAllNodes(dir, restartOptions, LocalNodeProcesses.startTimeoutMs(shell, wait));
     }
 }

@@ -4,20 +4,16 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import kvctl.cli.command.launch.ClusterLock;
-import kvctl.cli.command.launch.LocalNodeStarter;
-import kvctl.cli.core.diagnosis.Diagnosis;
-import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.shell.ReplicaChange;
 import kvctl.cli.core.shell.Shell;
-import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.view.Time;
-import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.protocol.Change;
@@ -32,8 +28,6 @@ import org.jspecify.annotations.Nullable;
  * members that the controller has committed.
  */
 final class LocalMembershipManager {
-    /** How long to wait for replica placement before checking whether it is blocked by a node that is down. */
-    private static final long PLACEMENT_CHECK_INTERVAL_MS = 5_000;
 
     private final Shell shell;
     private final ClusterDir dir;
@@ -189,7 +183,7 @@ final class LocalMembershipManager {
 
     /** Starts a node and waits until it has found the leaders of its groups. */
     void startNode(Topology.Node node, long waitMs) throws IOException {
-        new LocalNodeStarter(shell, dir, topology).startAndRequireLeaders(List.of(node), waitMs);
+        new LocalNodeProcesses(shell, dir, topology).startAndRequireLeaders(List.of(node), waitMs);
     }
 
     /** Rebalances the replicas across all nodes except the excluded ones, and waits until they are in place. */
@@ -205,56 +199,7 @@ final class LocalMembershipManager {
         shell.printInfo(response.why());
         ReplicaChange committed = ReplicaChange.ofAllGroups(shell, previousMap, response);
         committed.warnIfToleranceIsLost();
-        boolean reported = false;
-        while (shell.connection()
-                        .admin()
-                        .awaitMigrations(
-                                reported ? Time.FOREVER_MS : PLACEMENT_CHECK_INTERVAL_MS, remaining -> remaining == 0)
-                > 0) {
-            reported = reportObstacles(shell);
-        }
+        committed.awaitPlacement();
         return committed;
-    }
-
-    /**
-     * Reports the groups that have no majority for their change, or else the targets that are down. Returns whether
-     * anything was reported.
-     */
-    private static boolean reportObstacles(Shell shell) {
-        Diagnosis diagnosis;
-        try {
-            diagnosis = shell.connection().diagnose(shell.connection().fetchClusterViewWithFullTimeout());
-        } catch (KvException e) {
-            return false; // No node is responding at the moment.
-        }
-        List<GroupDiagnosis> blocked = diagnosis.groups().stream()
-                .filter(group -> group.state() == GroupDiagnosis.State.NO_MAJORITY)
-                .toList();
-        if (!blocked.isEmpty()) {
-            DiagnosisText text = shell.describe(diagnosis);
-            String remedy = text.remedyHint(blocked);
-            shell.printInfo(text.describeUnavailable(blocked) + " Replicas move only with a majority."
-                    + (remedy == null ? "" : " " + remedy));
-            blocked.stream()
-                    .filter(group -> !group.isController()
-                            && diagnosis.shards().stream().noneMatch(shard -> group.equals(shard.owner())))
-                    .forEach(group -> shell.printInfo(group.name() + " has no shards, so "
-                            + text.quoteCommand("leave " + group.name()) + " can remove it instead."));
-            return true;
-        }
-        List<String> unresponsive = diagnosis.groups().stream()
-                .flatMap(group -> diagnosis.missingTargets(group).stream())
-                .distinct()
-                .toList();
-        if (unresponsive.isEmpty()) {
-            return false;
-        }
-        shell.printInfo(
-                "These nodes do not respond, so replicas can't move to them yet: " + String.join(", ", unresponsive)
-                        + (shell.selection().isRemote()
-                                ? ". Start them with kvctl node run, on their machines"
-                                : ". Start them: kvctl start " + String.join(" ", unresponsive))
-                        + ". If they are lost: kvctl rebalance --without " + String.join(",", unresponsive));
-        return true;
     }
 }

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.OutputFormat;
@@ -71,9 +72,10 @@ final class LogsCommand implements Callable<Integer> {
                 dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList();
         List<String> selected = node == null ? names : List.of(node);
         if (node != null && (NodeSelector.isRoleSelector(node) || NodeSelector.isZoneSelector(node))) {
-            selected = NodeProcessCommand.selectNodes(shell, dir, selected).nodes().stream()
-                    .map(Topology.Node::name)
-                    .toList();
+            selected =
+                    NodeProcessCommand.selectNodes(shell, LocalNodeProcesses.of(shell, dir), selected).nodes().stream()
+                            .map(Topology.Node::name)
+                            .toList();
         } else if (node != null && !names.contains(node)) {
             throw UserException.usage(
                     "Cluster '" + dir.name() + "' has no node '" + node + "'." + CliText.didYouMean(node, names),

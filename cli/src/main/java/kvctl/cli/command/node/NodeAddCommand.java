@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.certs.NodeCertificates;
 import kvctl.cli.command.launch.ClusterStartPlan;
-import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.core.diagnosis.IdleNodes;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
@@ -107,7 +107,7 @@ public final class NodeAddCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
+        long waitMs = LocalNodeProcesses.startTimeoutMs(shell, wait);
         if (names.size() > 1) {
             validateSeveralNames();
         }

@@ -1,40 +1,38 @@
 package kvctl.cli.command.node;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
-import java.util.random.RandomGenerator;
+import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
-import kvctl.cli.command.launch.ClusterLock;
-import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeProcesses;
+import kvctl.cli.command.launch.NodeProcesses;
 import kvctl.cli.command.topology.UnappliedChanges;
+import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
-import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.client.KvClient;
 import kvctl.cluster.SlowMotion;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.NodeRun.State;
-import kvctl.cluster.local.StoredTopology;
-import kvctl.cluster.process.NodeProcessManager;
-import kvctl.cluster.process.OutageImpact;
+import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Survey;
+import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.Topology;
-import kvctl.node.topology.TopologyException;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -99,56 +97,43 @@ public final class NodeProcessCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
-        ClusterDir dir = shell.selection().localCluster();
-        return applyActionToSelectedNodes(dir, waitMs);
+        long waitMs = LocalNodeProcesses.startTimeoutMs(shell, wait);
+        return applyActionToSelectedNodes(NodeProcesses.of(shell), waitMs);
     }
 
     /** Applies this command's action to all nodes of a cluster. */
     int applyActionToAllNodes(ClusterDir dir, RestartOptions options, long waitMs) throws IOException {
         selectors = List.of("all");
         restartOptions = options;
-        return applyActionToSelectedNodes(dir, waitMs);
+        return applyActionToSelectedNodes(LocalNodeProcesses.of(shell, dir), waitMs);
     }
 
-    private int applyActionToSelectedNodes(ClusterDir dir, long waitMs) throws IOException {
-        Topology topology = readTopology(dir);
-        NodeSelection selection = selectNodes(shell, dir, selectors);
+    private int applyActionToSelectedNodes(NodeProcesses processes, long waitMs) throws IOException {
+        NodeSelection selection = selectNodes(shell, processes, selectors);
         Survey before = selection.survey();
-        return ClusterLock.withLock(shell, dir, () -> {
-            List<Topology.Node> nodes = filterNodesToChange(dir, selection.nodes());
+        return processes.withLock(() -> {
+            List<Topology.Node> nodes = filterNodesToChange(processes, selection.nodes());
             if (nodes.isEmpty()) {
                 if (!shell.isTableOutput()) {
                     openResultWriter().close();
                 }
                 new FaultReporter(shell)
-                        .print("Nothing to " + action.commandName() + ": " + describeNodeStates(dir, selection.nodes())
-                                + ".");
+                        .print("Nothing to " + action.commandName() + ": "
+                                + describeNodeStates(processes, selection.nodes()) + ".");
                 return 0;
             }
             List<String> names = nodes.stream().map(Topology.Node::name).toList();
-            Set<String> runningNodes =
-                    runningEndpoints(dir).stream().map(Endpoints.Node::name).collect(Collectors.toSet());
-            NodeProcessManager manager = new NodeProcessManager(dir);
             Map<String, Long> oldPids = new LinkedHashMap<>();
-            names.forEach(node -> oldPids.put(node, manager.pid(node)));
-            performAction(dir, topology, nodes, waitMs);
+            names.forEach(node -> oldPids.put(node, processes.pid(node)));
+            performAction(processes, nodes, waitMs);
             if (!action.isDisruptive() || action == ProcessAction.RESTART) {
                 applySlowMotionToRejoinedNodes(before, nodes);
             }
-            List<String> withoutQuorum = action.inverse() == null
-                    ? List.of()
-                    : OutageImpact.groupsLosingQuorum(topology, before, Set.copyOf(names), runningNodes);
-            if (!shell.isTableOutput()) {
-                printRows(manager, oldPids, before, withoutQuorum);
-            }
-            printSentences(names, before.mapOr(topology), !withoutQuorum.isEmpty(), waitMs);
-            if (action == ProcessAction.RESTART || action == ProcessAction.START) {
-                UnappliedChanges.warnIfAny(shell, dir, action == ProcessAction.RESTART && selectors.contains("all"));
-            }
-            if (topology.isInMemory() && action != ProcessAction.PAUSE && !withoutQuorum.isEmpty()) {
-                shell.printInfo("Their data was in memory and is lost. To start again empty: kvctl cluster down, then "
-                        + "kvctl cluster up.");
+            report(processes, oldPids, before, waitMs);
+            if ((action == ProcessAction.RESTART || action == ProcessAction.START)
+                    && processes instanceof LocalNodeProcesses local) {
+                UnappliedChanges.warnIfAny(
+                        shell, local.dir(), action == ProcessAction.RESTART && selectors.contains("all"));
             }
             return 0;
         });
@@ -163,16 +148,16 @@ public final class NodeProcessCommand implements Callable<Integer> {
      *
      * @throws UserException if the selectors match no node
      */
-    static NodeSelection selectNodes(Shell shell, ClusterDir dir, List<String> selectors) {
-        Topology topology = readTopology(dir);
+    static NodeSelection selectNodes(Shell shell, NodeProcesses processes, List<String> selectors) {
+        Topology topology = processes.topology();
         return shell.retry(
                 shell.settings().requestTimeoutMs(),
                 POLL_INTERVAL_MS,
                 NodeProcessCommand::isRetryableSelectionError,
                 last -> {
-                    Survey survey = Survey.of(dir, runningEndpoints(dir), STATUS_TIMEOUT_MS);
+                    Survey survey = processes.pollRunningNodes(STATUS_TIMEOUT_MS);
                     NodeSelector selector = new NodeSelector(
-                            NodeSelector.clusterInfoFromStatuses(survey, topology), RandomGenerator.getDefault());
+                            NodeSelector.clusterInfoFromStatuses(survey, topology), processes.random());
                     try {
                         return new NodeSelection(
                                 survey,
@@ -180,10 +165,13 @@ public final class NodeProcessCommand implements Callable<Integer> {
                                         .map(topology::node)
                                         .toList());
                     } catch (UserException e) {
-                        boolean isDown = e.code() == ExitCode.NO_QUORUM && !dir.running();
-                        throw isDown
+                        throw e.code() == ExitCode.NO_QUORUM
+                                        && processes instanceof LocalNodeProcesses local
+                                        && !local.dir().running()
                                 ? ClusterDir.noneRuns(
-                                        KvctlHome.locate(shell.console().env()), dir.name(), e)
+                                        KvctlHome.locate(shell.console().env()),
+                                        local.dir().name(),
+                                        e)
                                 : e;
                     }
                 });
@@ -193,48 +181,26 @@ public final class NodeProcessCommand implements Callable<Integer> {
         return failure instanceof UserException e && (e.code() == ExitCode.NO_QUORUM || e.code() == ExitCode.CONFLICT);
     }
 
-    public static Topology readTopology(ClusterDir dir) {
-        try {
-            return StoredTopology.read(dir);
-        } catch (TopologyException e) {
-            throw TopologyFiles.toConfigError(e);
-        }
-    }
-
-    /**
-     * Polls the status of all running nodes as the basis for a decision. Each node gets the full request timeout, so
-     * that a busy node is not mistaken for a dead one.
-     */
-    public static Survey pollRunningNodes(Shell shell, ClusterDir dir) {
-        return Survey.of(dir, runningEndpoints(dir), shell.settings().requestTimeoutMs());
-    }
-
-    private static List<Endpoints.Node> runningEndpoints(ClusterDir dir) {
-        return dir.endpoints().nodes().stream()
-                .filter(node -> dir.state(node.name()) == State.RUNNING)
-                .toList();
-    }
-
     /**
      * Returns the selected nodes that the action would change, skipping those that are already in the target state.
      *
      * @throws UserException for the first node that cannot be brought into the target state, unless the user selected
      *     {@code all}
      */
-    private List<Topology.Node> filterNodesToChange(ClusterDir dir, List<Topology.Node> selected) {
+    private List<Topology.Node> filterNodesToChange(NodeProcesses processes, List<Topology.Node> selected) {
         List<Topology.Node> applicable = selected.stream()
-                .filter(node -> action.wouldChangeState(dir.state(node.name())))
+                .filter(node -> action.wouldChangeState(processes.stateOf(node.name())))
                 .toList();
         Topology.Node inapplicable = selected.stream()
-                .filter(each -> !applicable.contains(each) && !action.isTargetState(dir.state(each.name())))
+                .filter(each -> !applicable.contains(each) && !action.isTargetState(processes.stateOf(each.name())))
                 .findFirst()
                 .orElse(null);
         if (inapplicable == null || selectors.contains("all")) {
             return applicable;
         }
         String node = inapplicable.name();
-        State state = dir.state(node);
-        long pid = new NodeProcessManager(dir).pid(node);
+        State state = processes.stateOf(node);
+        long pid = processes.pid(node);
         throw new UserException(
                 ExitCode.CONFLICT,
                 node + " " + stateVerbPhrase(state, true) + (pid == 0 ? "" : " (pid " + pid + ")") + ": nothing to "
@@ -246,10 +212,10 @@ public final class NodeProcessCommand implements Callable<Integer> {
      * Describes the states of nodes, for example {@code all nodes are running}, {@code n1, n3 running, n2 paused} or
      * {@code n1 is running}.
      */
-    private static String describeNodeStates(ClusterDir dir, List<Topology.Node> nodes) {
+    private static String describeNodeStates(NodeProcesses processes, List<Topology.Node> nodes) {
         Map<State, List<String>> byState = new TreeMap<>(Comparator.comparing(State::text));
         for (Topology.Node node : nodes) {
-            byState.computeIfAbsent(dir.state(node.name()), state -> new ArrayList<>())
+            byState.computeIfAbsent(processes.stateOf(node.name()), state -> new ArrayList<>())
                     .add(node.name());
         }
         if (nodes.size() == 1) {
@@ -257,7 +223,7 @@ public final class NodeProcessCommand implements Callable<Integer> {
                     + stateVerbPhrase(byState.keySet().iterator().next(), true);
         }
         return byState.size() == 1
-                        && nodes.size() == readTopology(dir).present().size()
+                        && nodes.size() == processes.topology().present().size()
                 ? "all nodes " + stateVerbPhrase(byState.keySet().iterator().next(), false)
                 : byState.entrySet().stream()
                         .map(each -> String.join(", ", each.getValue()) + " " + stateLabel(each.getKey()))
@@ -289,37 +255,27 @@ public final class NodeProcessCommand implements Callable<Integer> {
         };
     }
 
-    private void performAction(ClusterDir dir, Topology topology, List<Topology.Node> selected, long waitMs)
-            throws IOException {
-        NodeProcessManager manager = new NodeProcessManager(dir);
-        LocalNodeStarter starter = new LocalNodeStarter(shell, dir, topology);
+    private void performAction(NodeProcesses processes, List<Topology.Node> selected, long waitMs) throws IOException {
+        Topology topology = processes.topology();
         List<String> names = selected.stream().map(Topology.Node::name).toList();
         switch (action) {
-            case KILL -> manager.kill(names);
-            case STOP -> starter.stop(names);
-            case PAUSE -> {
-                for (String name : names) {
-                    manager.pause(name);
-                }
-            }
-            case RESUME -> {
-                for (String name : names) {
-                    manager.resume(name);
-                }
-            }
+            case KILL -> processes.kill(names);
+            case STOP -> processes.stop(names);
+            case PAUSE -> processes.pause(names);
+            case RESUME -> processes.resume(names);
             case RESTART -> {
                 if (restartOptions.shouldRestartAllAtOnce() || topology.program() != null) {
                     // Nodes that run a user-supplied program cannot be asked to transfer leadership, so they get no
                     // rolling restart.
                     checkRestartKeepsData(topology, selected);
-                    starter.restart(selected, () -> {}, waitMs);
+                    processes.restart(selected, () -> {}, waitMs);
                     return;
                 }
-                try (RollingRestart rolling = new RollingRestart(starter)) {
+                try (RollingRestart rolling = new RollingRestart(shell, processes)) {
                     rolling.run(selected, waitMs);
                 }
             }
-            case START -> starter.start(selected, waitMs);
+            case START -> processes.start(selected, waitMs);
         }
     }
 
@@ -363,10 +319,10 @@ public final class NodeProcessCommand implements Callable<Integer> {
     }
 
     private void printRows(
-            NodeProcessManager manager, Map<String, Long> oldPids, Survey before, List<String> withoutQuorum) {
+            NodeProcesses processes, Map<String, Long> oldPids, Survey before, List<String> withoutQuorum) {
         try (RowWriter rows = openResultWriter()) {
             oldPids.forEach((name, old) -> {
-                long now = manager.pid(name);
+                long now = processes.pid(name);
                 rows.writeRow(
                         name,
                         action.pastTense(),
@@ -379,22 +335,53 @@ public final class NodeProcessCommand implements Callable<Integer> {
     }
 
     /** Reports the action and its effect. A program that reads the rows is only warned of a lost majority. */
-    private void printSentences(List<String> names, ShardMap map, boolean hasLostMajority, long waitMs) {
+    private void report(NodeProcesses processes, Map<String, Long> oldPids, Survey before, long waitMs) {
+        List<String> names = List.copyOf(oldPids.keySet());
+        Topology topology = processes.topology();
+        boolean usesQuorums = topology.program() == null || !topology.program().hasPort();
+        Diagnosis diagnosis =
+                action.inverse() != null && usesQuorums ? diagnose(processes, before.mapOr(topology)) : null;
+        List<GroupDiagnosis> lost = diagnosis == null ? List.of() : findGroupsWithoutMajority(diagnosis, names);
         FaultReporter reporter = new FaultReporter(shell);
         if (shell.isTableOutput()) {
             reporter.print(DiagnosisText.list(names, "and") + (names.size() == 1 ? " was " : " were ")
                     + action.pastTense() + ".");
+        } else {
+            printRows(
+                    processes,
+                    oldPids,
+                    before,
+                    lost.stream().map(GroupDiagnosis::name).toList());
+        }
+        if (diagnosis != null && (shell.isTableOutput() || !lost.isEmpty())) {
+            reporter.print(shell.describe(diagnosis).effect());
         }
         if (action.inverse() != null) {
-            if (shell.isTableOutput() || hasLostMajority) {
-                reporter.printEffect(shell.connection()
-                        .sendAndAwait(
-                                client -> shell.diagnoser(shell.connection().targetCluster())
-                                        .diagnose(client, map)));
-            }
             reporter.printUndo(action.inverse().commandName() + " " + String.join(" ", names));
         } else if (shell.isTableOutput() && action != ProcessAction.RESTART && waitMs > 0) {
             reporter.printRemainingProblems();
         }
+        IntPredicate hasData = id -> processes.stateOf(topology.node(id).name()).alive();
+        if (topology.isInMemory()
+                && lost.stream().anyMatch(group -> !GroupDiagnosis.isMajority(group.group(), hasData))) {
+            shell.printInfo("Their data was in memory and is lost. To start again empty: kvctl cluster down, then "
+                    + "kvctl cluster up.");
+        }
+    }
+
+    private Diagnosis diagnose(NodeProcesses processes, ShardMap known) {
+        try (KvClient client = processes.openClient()) {
+            client.setRequestTimeout(Duration.ofMillis(ClusterView.NODE_TIMEOUT_MS));
+            return shell.await(processes.diagnoser().diagnose(client, known));
+        }
+    }
+
+    private static List<GroupDiagnosis> findGroupsWithoutMajority(Diagnosis diagnosis, List<String> nodes) {
+        return diagnosis.groups().stream()
+                .filter(group ->
+                        group.reportsRoles() ? group.state() == GroupDiagnosis.State.NO_MAJORITY : !group.hasMajority())
+                .filter(group ->
+                        group.members().stream().map(diagnosis.map()::nodeName).anyMatch(nodes::contains))
+                .toList();
     }
 }

@@ -1,15 +1,20 @@
 package kvctl.cli.command.node;
 
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.IntPredicate;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
+import kvctl.cli.command.launch.NodeProcesses;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
 import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.Network;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -18,7 +23,7 @@ import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a cluster can safely continue without a given node, based on two consecutive status polls of all
+ * Decides whether a cluster can safely continue without a given node, based on two status polls of all
  * nodes. A single poll may be passed as both.
  *
  * <p>Each replica derives its group's voters from its own log. While a membership change is in progress, a majority of
@@ -26,10 +31,9 @@ import org.jspecify.annotations.Nullable;
  * counts toward a majority only once every entry that its log held at the first poll is committed.
  */
 record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
-    private static final long INITIAL_POLL_INTERVAL_MS = 20;
 
     /**
-     * Upper limit on the growing interval between two polls. Under continuous writes, the entries seen in the first
+     * Upper limit on the growing interval between the two compared polls. Under continuous writes, the entries seen in the first
      * poll need time to commit, which can be seconds on slow disks.
      */
     private static final long MAX_POLL_INTERVAL_MS = 3_000;
@@ -42,41 +46,57 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
     /** A node that does not count toward its group's majority, with the reason. */
     record BlockingNode(int nodeId, String reason) {}
 
-    /**
-     * Polls the cluster until the condition holds or the time limit expires, and returns the safety check built from
-     * the last poll. The timeout for each node grows with every poll, up to the request timeout, so that busy nodes can
-     * respond.
-     */
+    /** Polls the cluster until the condition holds or the wait ends, and returns the check of the last poll. */
     static NodeRemovalSafetyCheck awaitCondition(
-            Shell shell, StatusPoller poller, long timeoutMs, Predicate<NodeRemovalSafetyCheck> condition) {
-        long deadlineNs = shell.clock().nowNs() + timeoutMs * 1_000_000;
-        long nodeTimeoutMs = ClusterView.NODE_TIMEOUT_MS;
-        long pauseMs = INITIAL_POLL_INTERVAL_MS;
-        ClusterView first = poller.poll(nodeTimeoutMs);
-        NodeRemovalSafetyCheck check = new NodeRemovalSafetyCheck(first, first);
-        while (!condition.test(check) && shell.clock().nowNs() - deadlineNs < 0) {
-            shell.sleep(pauseMs);
-            pauseMs = Math.min(2 * pauseMs, MAX_POLL_INTERVAL_MS);
-            nodeTimeoutMs = Math.max(
-                    nodeTimeoutMs, Math.min(4 * nodeTimeoutMs, shell.settings().requestTimeoutMs()));
-            check = new NodeRemovalSafetyCheck(check.now, poller.poll(nodeTimeoutMs));
-        }
-        return check;
+            Shell shell, ClusterWait wait, StatusPoller poller, Predicate<NodeRemovalSafetyCheck> condition) {
+        long nodeTimeoutMs =
+                Math.max(ClusterView.NODE_TIMEOUT_MS, shell.settings().requestTimeoutMs());
+        Supplier<NodeRemovalSafetyCheck> poll = new Supplier<>() {
+            private @Nullable ClusterView earlier;
+            private long renewalMs;
+
+            @Override
+            public NodeRemovalSafetyCheck get() {
+                ClusterView latest = poller.poll(earlier == null ? ClusterView.NODE_TIMEOUT_MS : nodeTimeoutMs);
+                NodeRemovalSafetyCheck check = new NodeRemovalSafetyCheck(earlier == null ? latest : earlier, latest);
+                if (wait.elapsedMs() >= renewalMs) {
+                    earlier = latest;
+                    renewalMs = wait.elapsedMs() + Math.min(wait.elapsedMs(), MAX_POLL_INTERVAL_MS);
+                }
+                return check;
+            }
+        };
+        return wait.until(poll, condition);
     }
 
-    /**
-     * Waits until the cluster can continue without the node, allowing at least enough time for an election. Returns
-     * early if too few of the other nodes are running for that to happen.
-     */
-    static NodeRemovalSafetyCheck awaitRemovable(Shell shell, ClusterDir dir, StatusPoller poller, int nodeId) {
-        return awaitCondition(
-                shell,
-                poller,
-                Math.max(ClusterView.ELECTION_WAIT_MS, shell.settings().requestTimeoutMs()),
-                check -> {
+    /** Waits for the time of an election until the cluster can continue without the node, unless waiting cannot help. */
+    static NodeRemovalSafetyCheck awaitRemovable(Shell shell, StatusPoller poller, int nodeId) {
+        ClusterWait wait = new ClusterWait(
+                shell, "the replicas to be connected and caught up", obstacles -> obstacles.ofLinksToLeaders(nodeId));
+        NodeRemovalSafetyCheck last =
+                awaitCondition(shell, wait.limitedToElection().limitedIfBlockedTo(0), poller, check -> {
                     ShardMap.Group group = check.findGroupDependingOnNode(nodeId);
-                    return group == null || !check.hasRunningMajorityWithout(dir, group, nodeId);
+                    return group == null
+                            ? check.reachesLeaders(nodeId)
+                            : !check.mayHaveMajorityWithout(shell, group, nodeId);
                 });
+        if (wait.isBlocked() && !last.reachesLeaders(nodeId)) {
+            throw wait.failure(
+                    ExitCode.UNSAFE,
+                    last.now.map().nodeName(nodeId) + " is cut off, so it could not copy its data. Nothing was done.",
+                    "Then run the same command again.");
+        }
+        return last;
+    }
+
+    private Network network() {
+        return Network.of(now.map(), Map.of(), now.activeFaults());
+    }
+
+    private boolean reachesLeaders(int nodeId) {
+        return now.groups().stream()
+                .allMatch(group -> !group.nodeIds().contains(nodeId)
+                        || network().areConnected(nodeId, now.leaderId(group.groupId())));
     }
 
     /**
@@ -85,8 +105,8 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
      * @throws UserException if one of the node's groups has data that only this node holds, or could not make progress
      *     without it
      */
-    static void requireNodeDataDiscardable(Shell shell, ClusterDir dir, ShardMap.Node node) {
-        NodeRemovalSafetyCheck check = awaitRemovable(shell, dir, createPoller(shell), node.nodeId());
+    static void requireNodeDataDiscardable(Shell shell, ShardMap.Node node) {
+        NodeRemovalSafetyCheck check = awaitRemovable(shell, createPoller(shell), node.nodeId());
         ShardMap.Group group = check.findGroupDependingOnNode(node.nodeId());
         if (group == null) {
             return;
@@ -110,7 +130,7 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
                 ExitCode.UNSAFE,
                 group.name() + " has no majority without " + node.name()
                         + ": data that only this node has would be lost." + detail,
-                check.hasRunningMajorityWithout(dir, group, node.nodeId())
+                check.mayHaveMajorityWithout(shell, group, node.nodeId())
                         ? "kvctl wait healthy, then run the same command again"
                         : group.nodeIds().size() < GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE
                                 ? "give it three running replicas: kvctl replica add " + group.name() + " NODE"
@@ -119,8 +139,7 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
 
     /** Returns a poller that uses the shell's connection to the cluster. */
     static StatusPoller createPoller(Shell shell) {
-        return nodeTimeoutMs ->
-                shell.connection().sendAndAwait(client -> ClusterView.fetch(client, null, nodeTimeoutMs));
+        return nodeTimeoutMs -> shell.connection().fetchClusterView(null, nodeTimeoutMs);
     }
 
     /**
@@ -137,23 +156,23 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
     }
 
     /**
-     * Returns whether a majority of the group is running without the given node. If so, the others may just be busy,
-     * catching up or about to elect a leader, and waiting can help.
+     * Returns whether a majority of the group is running and connected without the given node. If so, the others may
+     * just be busy, catching up or about to elect a leader, and waiting can help.
      */
-    private boolean hasRunningMajorityWithout(ClusterDir dir, ShardMap.Group group, int nodeId) {
-        long running = group.nodeIds().stream()
-                .filter(id -> id != nodeId && dir.state(now.map().nodeName(id)) == State.RUNNING)
-                .count();
-        return running >= group.majority();
+    private boolean mayHaveMajorityWithout(Shell shell, ShardMap.Group group, int nodeId) {
+        NodeProcesses processes = NodeProcesses.of(shell);
+        return hasMajority(
+                group, id -> id != nodeId && processes.stateOf(now.map().nodeName(id)) == State.RUNNING);
+    }
+
+    private boolean hasMajority(ShardMap.Group group, IntPredicate counts) {
+        return GroupDiagnosis.assuming(group, counts, network()).hasMajority();
     }
 
     /** Returns whether a majority of the group's voters is caught up without counting the given node. */
     private boolean hasReadyMajorityWithout(ShardMap.Group group, int nodeId) {
-        Set<Integer> voters = currentVoters(group);
-        long ready = voters.stream()
-                .filter(id -> id != nodeId && notReadyReason(group, id) == null)
-                .count();
-        return ready > voters.size() / 2;
+        ShardMap.Group voters = new ShardMap.Group(group.groupId(), group.name(), List.copyOf(currentVoters(group)), 0);
+        return hasMajority(voters, id -> id != nodeId && notReadyReason(group, id) == null);
     }
 
     /**
@@ -189,7 +208,7 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
             List<Integer> downMembers =
                     group.nodeIds().stream().filter(down::contains).toList();
             // The group has no majority even with this node, so stopping the node changes nothing.
-            boolean isLost = downMembers.size() * 2 >= group.nodeIds().size();
+            boolean isLost = !GroupDiagnosis.isMajority(group, id -> !down.contains(id));
             if (isLost || !group.nodeIds().contains(nodeId)) {
                 continue;
             }

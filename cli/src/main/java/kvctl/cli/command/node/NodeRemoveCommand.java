@@ -3,7 +3,7 @@ package kvctl.cli.command.node;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -68,7 +68,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
             }
         }
         if (cluster != null) {
-            cluster.withLock(LocalNodeStarter.startTimeoutMs(shell, null), () -> {
+            cluster.withLock(LocalNodeProcesses.startTimeoutMs(shell, null), () -> {
                 cluster.cleanUpRemovedNode(name);
                 return 0;
             });
@@ -117,7 +117,17 @@ final class NodeRemoveCommand implements Callable<Integer> {
                     "add another node first: kvctl node add NAME; --yes removes it anyway");
         }
         if (hasReplicas) {
-            drain(node, excluded);
+            try {
+                drain(node, excluded);
+            } catch (UserException e) {
+                throw e.code() != ExitCode.EXPECTATION
+                        ? e
+                        : new UserException(
+                                e.code(),
+                                name + " was not removed. " + e.getMessage(),
+                                e.hint() + "\nThen run the same command again.",
+                                e);
+            }
         }
         shell.connection().admin().reconfigure("node remove " + name, new Change.RemoveNode(node.nodeId()), 0);
     }

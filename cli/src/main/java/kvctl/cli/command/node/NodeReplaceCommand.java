@@ -3,12 +3,13 @@ package kvctl.cli.command.node;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import kvctl.cli.command.certs.NodeSecurityCheck;
-import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.process.NodeProcessManager;
@@ -32,11 +33,6 @@ import picocli.CommandLine.Parameters;
                         + "when it has done so. This needs a majority of the other nodes in each of its groups.",
         footer = {"  Wipe the disk of n2, and reset it from the other nodes:", "    kvctl node replace n2"})
 final class NodeReplaceCommand implements Callable<Integer> {
-    /**
-     * An effectively unlimited timeout, because copying a large data set can take a long time. The user can stop
-     * waiting with Ctrl-C.
-     */
-    private static final long CATCH_UP_TIMEOUT_MS = TimeUnit.DAYS.toMillis(365);
 
     private final Shell shell;
 
@@ -57,7 +53,7 @@ final class NodeReplaceCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
+        long waitMs = LocalNodeProcesses.startTimeoutMs(shell, wait);
         LocalMembershipManager cluster = new LocalMembershipManager(shell);
         ShardMap.Node node = NodeSelector.requireNode(shell.connection().fetchShardMap(), name);
         boolean needsConfirmation = !yes
@@ -70,7 +66,7 @@ final class NodeReplaceCommand implements Callable<Integer> {
         cluster.withLock(() -> {
             // Check under the cluster lock that the node's data can be deleted: if two nodes were replaced
             // concurrently, each check would rely on the other node's data.
-            NodeRemovalSafetyCheck.requireNodeDataDiscardable(shell, cluster.dir(), node);
+            NodeRemovalSafetyCheck.requireNodeDataDiscardable(shell, node);
             NodeSecurityCheck.run(
                     cluster.dir(),
                     cluster.topology(),
@@ -80,11 +76,17 @@ final class NodeReplaceCommand implements Callable<Integer> {
             cluster.startNode(cluster.topology().node(node.nodeId()), waitMs);
             return 0;
         });
-        NodeRemovalSafetyCheck.awaitCondition(
-                shell,
-                NodeRemovalSafetyCheck.createPoller(shell),
-                CATCH_UP_TIMEOUT_MS,
-                check -> check.isCaughtUpInAllGroups(node.nodeId()));
+        ClusterWait copy = new ClusterWait(
+                shell, name + " to copy its data", obstacles -> obstacles.ofNodes(id -> id == node.nodeId()));
+        Predicate<NodeRemovalSafetyCheck> isCaughtUp = check -> check.isCaughtUpInAllGroups(node.nodeId());
+        if (!isCaughtUp.test(NodeRemovalSafetyCheck.awaitCondition(
+                shell, copy, NodeRemovalSafetyCheck.createPoller(shell), isCaughtUp))) {
+            throw copy.failure(
+                            ExitCode.EXPECTATION,
+                            name + " has a new disk, but has not copied its data yet.",
+                            "kvctl wait ready:" + name)
+                    .partlyDone(true);
+        }
         try (RowWriter rows =
                 shell.openSingleRowWriter("node-replace", Column.ofText("node"), Column.ofInteger("pid"))) {
             rows.writeRow(name, new NodeProcessManager(cluster.dir()).pid(name));

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.launch.ClusterLock;
-import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
@@ -56,7 +56,7 @@ final class RepairCorruptNodeCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         long startNs = System.nanoTime();
         ClusterDir dir = shell.selection().localCluster();
-        Topology topology = NodeProcessCommand.readTopology(dir);
+        Topology topology = LocalNodeProcesses.readTopology(dir);
         Topology.Node node = topology.present(name);
         if (node == null) {
             List<String> names =
@@ -72,7 +72,7 @@ final class RepairCorruptNodeCommand implements Callable<Integer> {
         Path data = dir.dataDir(name).resolve("env");
         Path quarantineDir = nextQuarantineDir(data);
         ClusterLock.withLock(shell, dir, () -> {
-            try (RollingRestart restart = new RollingRestart(new LocalNodeStarter(shell, dir, topology))) {
+            try (RollingRestart restart = new RollingRestart(shell, new LocalNodeProcesses(shell, dir, topology))) {
                 restart.restartForRepair(
                         node, () -> PlatformFiles.rename(data, quarantineDir), Durations.parseMs(wait));
             }

@@ -8,25 +8,23 @@ import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import kvctl.cli.command.fault.FaultHealer;
-import kvctl.cli.command.launch.ClusterLock;
-import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeProcesses;
+import kvctl.cli.command.launch.NodeProcesses;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
-import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun.State;
-import kvctl.cluster.process.NodeProcessManager;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
-import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -51,7 +49,6 @@ import picocli.CommandLine.Parameters;
             "    kvctl mend n1"
         })
 public final class RestoreClusterHealthCommand implements Callable<Integer> {
-    private static final long POLL_INTERVAL_MS = 50;
 
     private final Shell shell;
 
@@ -81,16 +78,19 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
-        ClusterDir dir = shell.connection().targetCluster().dir();
+        long waitMs = LocalNodeProcesses.startTimeoutMs(shell, wait);
+        NodeProcesses processes =
+                shell.diagnoser(shell.connection().targetCluster()).processes() == null
+                        ? null
+                        : NodeProcesses.of(shell);
         List<CompletedRepair> repairs = new ArrayList<>();
         boolean isAll = selectors.isEmpty() || selectors.contains("all");
-        Predicate<String> isSelected = isAll ? node -> true : selectNodes(dir)::contains;
-        if (dir == null) {
+        Predicate<String> isSelected = isAll ? node -> true : selectNodes(processes)::contains;
+        if (processes == null) {
             removeFaults(repairs, isAll, isSelected);
         } else {
-            ClusterLock.withLock(shell, dir, () -> {
-                reviveNodesAndRemoveFaults(dir, repairs, isAll, isSelected, waitMs);
+            processes.withLock(() -> {
+                reviveNodesAndRemoveFaults(processes, repairs, isAll, isSelected, waitMs);
                 return null;
             });
         }
@@ -110,10 +110,10 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
         return 0;
     }
 
-    private List<String> selectNodes(@Nullable ClusterDir dir) {
-        return dir == null
+    private List<String> selectNodes(@Nullable NodeProcesses processes) {
+        return processes == null
                 ? new NodeSelector(new LiveClusterInfo(shell), RandomGenerator.getDefault()).select(selectors)
-                : NodeProcessCommand.selectNodes(shell, dir, selectors).nodes().stream()
+                : NodeProcessCommand.selectNodes(shell, processes, selectors).nodes().stream()
                         .map(Topology.Node::name)
                         .toList();
     }
@@ -136,11 +136,12 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
     }
 
     private void awaitHealth(long waitMs) {
-        String problem = shell.pollUntil(waitMs, POLL_INTERVAL_MS, this::findHealthProblem, Objects::isNull);
+        ClusterWait health = new ClusterWait(shell, "a healthy cluster", obstacles -> obstacles.ofNodes(id -> true));
+        String problem = health.limitedTo(waitMs).until(this::findHealthProblem, Objects::isNull);
         if (problem != null) {
-            throw new UserException(
+            throw health.failure(
                     ExitCode.EXPECTATION,
-                    "The cluster is not healthy after " + Durations.format(waitMs) + ": " + problem,
+                    "The cluster is not healthy after " + health.formatDuration() + ": " + problem,
                     "kvctl status");
         }
     }
@@ -150,29 +151,32 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
      * node cannot remove its faults, and a starting node needs working links to the others.
      */
     private void reviveNodesAndRemoveFaults(
-            ClusterDir dir, List<CompletedRepair> repairs, boolean isAll, Predicate<String> isSelected, long waitMs)
+            NodeProcesses processes,
+            List<CompletedRepair> repairs,
+            boolean isAll,
+            Predicate<String> isSelected,
+            long waitMs)
             throws IOException {
-        Topology topology = NodeProcessCommand.readTopology(dir);
-        NodeProcessManager manager = new NodeProcessManager(dir);
+        Topology topology = processes.topology();
         List<Topology.Node> down = new ArrayList<>();
         for (Topology.Node node : topology.present()) {
             if (!isSelected.test(node.name())) {
                 continue;
             }
-            if (manager.state(node.name()) == State.PAUSED) {
-                manager.resume(node.name());
+            if (processes.stateOf(node.name()) == State.PAUSED) {
+                processes.resume(List.of(node.name()));
                 repairs.add(new CompletedRepair(node.name(), "resumed", null));
-            } else if (!manager.state(node.name()).alive()) {
+            } else if (!processes.stateOf(node.name()).alive()) {
                 down.add(node);
                 repairs.add(new CompletedRepair(node.name(), "started", null));
             }
         }
         if (topology.present().stream()
-                .anyMatch(node -> manager.state(node.name()).alive())) {
+                .anyMatch(node -> processes.stateOf(node.name()).alive())) {
             removeFaults(repairs, isAll, isSelected);
         }
         if (!down.isEmpty()) {
-            new LocalNodeStarter(shell, dir, topology).start(down, waitMs);
+            processes.start(down, waitMs);
         }
     }
 

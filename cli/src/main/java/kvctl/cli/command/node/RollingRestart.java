@@ -9,11 +9,12 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import kvctl.cli.command.certs.NodeSecurityCheck;
-import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeProcesses;
+import kvctl.cli.command.launch.NodeProcesses;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
-import kvctl.cluster.local.LocalNodeVerifier;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.ClusterView;
 import kvctl.node.topology.FailureDomains;
@@ -21,7 +22,6 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
-import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -37,7 +37,7 @@ final class RollingRestart implements AutoCloseable {
     /** Lower bound for the client's request timeout. */
     private static final long MIN_REQUEST_TIMEOUT_MS = 2_000;
 
-    /** Minimum time that a restarted node is given to rejoin before the next node is stopped. */
+    /** Minimum time that a restarted node is given to rejoin, unless only another command could let it. */
     private static final long MIN_REJOIN_TIMEOUT_MS = 60_000;
 
     /**
@@ -46,19 +46,15 @@ final class RollingRestart implements AutoCloseable {
      */
     private static final long LEADER_TRANSFER_TIMEOUT_MS = 2_000;
 
-    private final LocalNodeStarter starter;
+    private final NodeProcesses processes;
     private final Shell shell;
     private final KvClient client;
     private final Set<Integer> restarted = new HashSet<>();
 
-    RollingRestart(LocalNodeStarter starter) {
-        this.starter = starter;
-        this.shell = starter.shell();
-        this.client = LocalNodeVerifier.clientBuilder(starter.dir())
-                .name("kvctl restart")
-                .giveUpWhenAllRefuse(true)
-                .logging(false)
-                .build();
+    RollingRestart(Shell shell, NodeProcesses processes) {
+        this.processes = processes;
+        this.shell = shell;
+        this.client = processes.openClient();
     }
 
     /**
@@ -68,13 +64,15 @@ final class RollingRestart implements AutoCloseable {
      * @param waitMs how long to wait for the last node to become ready; 0 starts it without waiting
      */
     void run(List<Topology.Node> nodes, long waitMs) throws IOException {
-        NodeSecurityCheck.run(starter.dir(), starter.topology(), nodes);
+        if (processes instanceof LocalNodeProcesses local) {
+            NodeSecurityCheck.run(local.dir(), local.topology(), nodes);
+        }
         List<Topology.Node> remaining = new ArrayList<>(nodes);
         List<Topology.Node> down = nodes.stream().filter(this::isDown).toList();
         remaining.removeAll(down);
         if (!down.isEmpty()) {
             // These nodes are not serving requests, so restarting them together is harmless.
-            starter.restart(down, () -> {}, remaining.isEmpty() ? waitMs : Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS));
+            processes.restart(down, () -> {}, remaining.isEmpty() ? waitMs : Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS));
             down.forEach(node -> restarted.add(node.id()));
         }
         if (remaining.size() > 1) {
@@ -84,11 +82,11 @@ final class RollingRestart implements AutoCloseable {
             remaining.sort(Comparator.comparingInt(node -> countLedGroups(view, node.id())));
         }
         for (Topology.Node node : remaining) {
-            awaitOthersCaughtUp(node, nodes, Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS));
+            awaitOthersCaughtUp(node, nodes, waitMs);
             transferLeaderships(node.id());
             shell.throwIfCancelled();
             boolean isLast = node.equals(remaining.get(remaining.size() - 1));
-            starter.restart(List.of(node), () -> {}, isLast ? waitMs : Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS));
+            processes.restart(List.of(node), () -> {}, isLast ? waitMs : Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS));
             restarted.add(node.id());
         }
     }
@@ -99,9 +97,9 @@ final class RollingRestart implements AutoCloseable {
      * @throws UserException if one of the node's groups would have no majority or no replica to copy from, and this
      *     does not resolve quickly; nothing has been changed in that case
      */
-    void restartForRepair(Topology.Node node, LocalNodeStarter.WhileStoppedAction whileStopped, long waitMs)
+    void restartForRepair(Topology.Node node, NodeProcesses.WhileStoppedAction whileStopped, long waitMs)
             throws IOException {
-        ShardMap.Group group = NodeRemovalSafetyCheck.awaitRemovable(shell, starter.dir(), this::pollCluster, node.id())
+        ShardMap.Group group = NodeRemovalSafetyCheck.awaitRemovable(shell, this::pollCluster, node.id())
                 .findGroupDependingOnNode(node.id());
         if (group != null) {
             throw new UserException(
@@ -111,7 +109,7 @@ final class RollingRestart implements AutoCloseable {
                     "kvctl status");
         }
         transferLeaderships(node.id());
-        starter.restart(List.of(node), whileStopped, waitMs);
+        processes.restart(List.of(node), whileStopped, waitMs);
     }
 
     /**
@@ -119,8 +117,8 @@ final class RollingRestart implements AutoCloseable {
      * because it still holds its data.
      */
     private boolean isDown(Topology.Node node) {
-        State state = starter.dir().state(node.name());
-        return starter.topology().isInMemory() ? !state.alive() : state != State.RUNNING;
+        State state = processes.stateOf(node.name());
+        return processes.topology().isInMemory() ? !state.alive() : state != State.RUNNING;
     }
 
     private ClusterView pollCluster() {
@@ -130,7 +128,8 @@ final class RollingRestart implements AutoCloseable {
     /** Polls the status of all nodes. If none responds, the view takes its groups from the stored topology. */
     private ClusterView pollCluster(long nodeTimeoutMs) {
         client.setRequestTimeout(Duration.ofMillis(Math.max(nodeTimeoutMs, MIN_REQUEST_TIMEOUT_MS)));
-        return client.await(ClusterView.fetch(client, starter.topology().shardMap(), nodeTimeoutMs));
+        return shell.await(
+                processes.diagnoser().fetchView(client, processes.topology().shardMap(), nodeTimeoutMs));
     }
 
     private static int countLedGroups(ClusterView view, int nodeId) {
@@ -149,19 +148,24 @@ final class RollingRestart implements AutoCloseable {
      * @throws UserException if another node does not catch up in time; the next node then keeps running unchanged
      */
     private void awaitOthersCaughtUp(Topology.Node next, List<Topology.Node> nodes, long waitMs) {
-        Set<Integer> down = starter.topology().present().stream()
+        Set<Integer> down = processes.topology().present().stream()
                 .filter(node -> !nodes.contains(node) && isDown(node))
                 .map(Topology.Node::id)
                 .collect(Collectors.toSet());
-        boolean losesDataOnStop = starter.topology().isInMemory();
+        boolean losesDataOnStop = processes.topology().isInMemory();
         // Restarting this one node may be what fixes the cluster, and its data is safe on disk.
         boolean proceedAnyway = nodes.size() == 1 && !losesDataOnStop;
-        NodeRemovalSafetyCheck check = NodeRemovalSafetyCheck.awaitCondition(
-                shell, this::pollCluster, proceedAnyway ? ClusterView.ELECTION_WAIT_MS : waitMs, each -> {
-                    NodeRemovalSafetyCheck.BlockingNode blocker =
-                            each.findRestartBlocker(next.id(), down, losesDataOnStop);
-                    return blocker == null || down.contains(blocker.nodeId());
-                });
+        ClusterWait wait = new ClusterWait(
+                        shell,
+                        "the peers of " + next.name() + " to catch up",
+                        obstacles -> obstacles.ofNodes(id -> !down.contains(id)
+                                && arePeers(obstacles.diagnosis().map(), id, next.id())))
+                .limitedTo(proceedAnyway ? ClusterView.ELECTION_WAIT_MS : Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS))
+                .limitedIfBlockedTo(proceedAnyway ? 0 : waitMs);
+        NodeRemovalSafetyCheck check = NodeRemovalSafetyCheck.awaitCondition(shell, wait, this::pollCluster, each -> {
+            NodeRemovalSafetyCheck.BlockingNode blocker = each.findRestartBlocker(next.id(), down, losesDataOnStop);
+            return blocker == null || down.contains(blocker.nodeId());
+        });
         NodeRemovalSafetyCheck.BlockingNode blocker = check.findRestartBlocker(next.id(), down, losesDataOnStop);
         if (blocker == null || proceedAnyway) {
             return;
@@ -179,13 +183,17 @@ final class RollingRestart implements AutoCloseable {
                             + " example after their certificates have expired");
         }
         boolean wasRestarted = restarted.contains(blocker.nodeId());
-        throw new UserException(
+        throw wait.failure(
                 ExitCode.NO_QUORUM,
                 name
                         + (wasRestarted ? " was restarted, but has not caught up after " : " has not caught up after ")
-                        + Durations.format(waitMs)
+                        + wait.formatDuration()
                         + suffix,
                 "kvctl status" + (wasRestarted ? "; kvctl restart " + next.name() + " continues the restart" : ""));
+    }
+
+    private static boolean arePeers(ShardMap map, int a, int b) {
+        return a != b && map.groups().stream().anyMatch(group -> group.nodeIds().containsAll(List.of(a, b)));
     }
 
     /**
@@ -208,7 +216,7 @@ final class RollingRestart implements AutoCloseable {
             return before;
         }
         try {
-            client.await(client.admin()
+            shell.await(client.admin()
                     .transferLeadershipAsync(group.groupId(), next.info().nodeId()));
         } catch (KvException e) {
             // The leadership transfer failed. Either the node is no longer the leader, or it will retry the transfer

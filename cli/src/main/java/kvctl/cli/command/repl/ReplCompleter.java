@@ -320,7 +320,7 @@ public final class ReplCompleter implements Completer {
             case "FORMAT" -> addFormatCandidates(candidates);
 
             case "STATE" -> {
-                addLiteralCandidates(candidates, "healthy", "migrated");
+                addLiteralCandidates(candidates, "writable", "healthy", "migrated");
                 addLeaderSelectorCandidates("", partial, candidates);
             }
             case "CLUSTER" ->

@@ -3,7 +3,11 @@ package kvctl.cli.command.script;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.diagnosis.Cause;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.ObstacleFinder;
 import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
@@ -12,7 +16,6 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
 import kvctl.cluster.view.WipedNodeDetector;
 import kvctl.protocol.ShardMap;
-import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import kvctl.text.Words;
@@ -24,12 +27,16 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "wait",
         header = "Wait until the cluster reaches a state; exit with 10 if that takes longer than --timeout.",
-        description = "%nhealthy: every node responds, and every group has a leader that all its replicas follow. "
-                + "leader:GROUP: the group has a leader; GROUP is its name or the number of one of its shards. "
-                + "leader-of:KEY: the group that stores the key has a leader. ready:NODE: the node responds, knows "
-                + "the leaders of its groups and has caught up with them. migrated: no shard and no replica is "
-                + "moving. The default --timeout is 30s. The command fails at once if waiting can't help.",
+        description =
+                "%nwritable: every shard accepts writes. healthy: every node responds, and every group has a leader "
+                        + "that all its replicas follow; writes may still fail. "
+                        + "leader:GROUP: the group has a leader; GROUP is its name or the number of one of its shards. "
+                        + "leader-of:KEY: the group that stores the key has a leader. ready:NODE: the node responds, knows "
+                        + "the leaders of its groups and has caught up with them. migrated: no shard and no replica is "
+                        + "moving. The default --timeout is 30s. The command fails at once if waiting can't help.",
         footer = {
+            "  Wait until every shard accepts writes:",
+            "    kvctl wait writable",
             "  Wait until all nodes and groups are healthy:",
             "    kvctl wait healthy",
             "  Wait until g1 has a leader, for 5 seconds at most:",
@@ -40,15 +47,17 @@ import picocli.CommandLine.Parameters;
             "    kvctl wait migrated --timeout 5m"
         })
 public final class WaitCommand implements Callable<Integer> {
+    private static final String WRITABLE = "writable";
     private static final String HEALTHY = "healthy";
     private static final String MIGRATED = "migrated";
     private static final String READY_PREFIX = "ready:";
     private static final long DEFAULT_TIMEOUT_MS = 30_000;
-    private static final long POLL_INTERVAL_MS = 50;
 
     private final Shell shell;
 
-    @Parameters(paramLabel = "STATE", description = "healthy, migrated, ready:NODE, leader:GROUP or leader-of:KEY.")
+    @Parameters(
+            paramLabel = "STATE",
+            description = "writable, healthy, migrated, ready:NODE, leader:GROUP or leader-of:KEY.")
     private String state;
 
     /** The shard map from the latest poll, or null before the first poll. */
@@ -64,13 +73,21 @@ public final class WaitCommand implements Callable<Integer> {
         GlobalSettings settings = shell.settings();
         long timeoutMs = settings.timeoutOrDefault(DEFAULT_TIMEOUT_MS);
         knownMap = null;
-        String reason = shell.pollUntil(timeoutMs, POLL_INTERVAL_MS, this::findUnmetCondition, Objects::isNull);
+        ClusterWait wait = new ClusterWait(shell, "'" + state + "'", this::findObstacles).limitedTo(timeoutMs);
+        String reason = wait.until(
+                () -> {
+                    // A single request must not take all the time, or the wait could not be explained.
+                    long requestMs = Math.max(ClusterView.NODE_TIMEOUT_MS, wait.elapsedMs() / 2);
+                    shell.applySettings(settings.withTimeout(Math.min(settings.requestTimeoutMs(), requestMs)));
+                    return findUnmetCondition();
+                },
+                Objects::isNull);
         if (reason != null) {
             String period = reason.endsWith(".") ? "" : ".";
-            throw new UserException(
+            throw wait.failure(
                     ExitCode.EXPECTATION,
-                    "Waited " + Durations.format(timeoutMs) + " for '" + state + "': " + reason + period,
-                    timeoutHint());
+                    "Waited " + wait.formatDuration() + " for '" + state + "': " + reason + period,
+                    "kvctl status");
         }
         return 0;
     }
@@ -85,6 +102,9 @@ public final class WaitCommand implements Callable<Integer> {
         try {
             if (state.equals(MIGRATED)) {
                 return describePendingMigrations();
+            } else if (state.equals(WRITABLE)) {
+                Diagnosis diagnosis = shell.connection().diagnose();
+                return diagnosis.isWritable() ? null : shell.describe(diagnosis).availability();
             } else if (state.startsWith(READY_PREFIX)) {
                 return findNodeNotReadyReason(state.substring(READY_PREFIX.length()));
             }
@@ -140,27 +160,26 @@ public final class WaitCommand implements Callable<Integer> {
         }
     }
 
-    private String timeoutHint() {
-        if (!state.equals(MIGRATED)) {
-            return "kvctl status";
-        }
-        try {
-            ShardMap map = shell.connection().fetchShardMap();
-            if (map.steering().needsResume()) {
-                return "moves are paused; kvctl migrate resume continues them";
-            }
-            // Only status shows the moves of replicas.
-            return map.moves() == 0 ? "kvctl status" : "kvctl migrations";
-        } catch (KvException e) {
-            return "kvctl status";
-        }
+    private List<Cause> findObstacles(ObstacleFinder obstacles) {
+        ShardMap map = obstacles.diagnosis().servingMap();
+        return switch (state) {
+            case WRITABLE -> obstacles.ofWrites();
+            case HEALTHY -> obstacles.ofNodes(id -> true);
+            case MIGRATED -> obstacles.ofMoves();
+            default ->
+                state.startsWith(READY_PREFIX)
+                        ? obstacles.ofNodes(id -> state.equals(READY_PREFIX + map.nodeName(id)))
+                        : obstacles.ofLeader(
+                                NodeSelector.resolveGroupOfSelector(map, state).groupId());
+        };
     }
 
     private static void validateStateArgument(String state) {
         boolean leader = state.startsWith("leader") && NodeSelector.isRoleSelector(state);
-        if (!leader && !state.equals(HEALTHY) && !state.equals(MIGRATED) && !state.startsWith(READY_PREFIX)) {
+        if (!leader && !List.of(WRITABLE, HEALTHY, MIGRATED).contains(state) && !state.startsWith(READY_PREFIX)) {
             throw UserException.usage(
-                    "'" + state + "' is not a state to wait for.", "wait healthy, wait migrated or wait leader:g1");
+                    "'" + state + "' is not a state to wait for.",
+                    "wait writable, wait healthy, wait migrated or wait leader:g1");
         }
     }
 

@@ -4,15 +4,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.diagnosis.ShardDiagnosis;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cluster.view.ClusterView;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
@@ -29,7 +30,6 @@ import picocli.CommandLine.Command;
                 + " and the cancellation continues.",
         footer = {"  Abort a join, leave or move that is stuck:", "    kvctl migrate cancel"})
 final class CancelMigrationsCommand implements Callable<Integer> {
-    private static final long POLL_INTERVAL_MS = 50;
 
     /** The result of cancelling one shard's migration. Scripts see the names in lower case. */
     private enum Outcome {
@@ -87,12 +87,15 @@ final class CancelMigrationsCommand implements Callable<Integer> {
             return;
         }
         shell.connection().admin().cancelMigrations(before.number());
-        ShardMap after = shell.pollUntil(
-                Math.max(ClusterView.ELECTION_WAIT_MS, shell.settings().requestTimeoutMs()),
-                POLL_INTERVAL_MS,
-                shell.connection()::fetchShardMap,
-                map -> map.revision() > before.revision()
-                        && compare(before, map).stream().noneMatch(each -> each.outcome() == Outcome.PENDING));
+        Predicate<ShardMap> isDecided = map -> map.revision() > before.revision()
+                && compare(before, map).stream().noneMatch(each -> each.outcome() == Outcome.PENDING);
+        ShardMap after = new ClusterWait(
+                        shell,
+                        "the groups to cancel the moves",
+                        obstacles -> obstacles.ofGroups(
+                                findBrokenGroups(obstacles.diagnosis().shards())))
+                .limitedToElection()
+                .until(() -> shell.connection().fetchShardMap(isDecided), isDecided);
         outcomes.addAll(compare(before, after));
         DiagnosisText.groupBy(
                         outcomes,
@@ -138,6 +141,16 @@ final class CancelMigrationsCommand implements Callable<Integer> {
         sentences.forEach(new FaultReporter(shell)::print);
     }
 
+    /** Returns the groups that must be repaired before they can cancel the moves of the shards. */
+    private static List<GroupDiagnosis> findBrokenGroups(List<ShardDiagnosis> shards) {
+        return shards.stream()
+                .filter(shard -> shard.target() != null)
+                .flatMap(shard -> Stream.of(shard.owner(), shard.isServedByOwner() ? null : shard.target()))
+                .filter(group -> group != null && group.needsRepair())
+                .distinct()
+                .toList();
+    }
+
     private void requireNonePending() {
         List<ShardOutcome> pending = outcomes.stream()
                 .filter(each -> each.outcome() == Outcome.PENDING)
@@ -150,11 +163,7 @@ final class CancelMigrationsCommand implements Callable<Integer> {
         List<ShardDiagnosis> shards = pending.stream()
                 .map(each -> diagnosis.shards().get(each.shardId()))
                 .toList();
-        List<GroupDiagnosis> broken = shards.stream()
-                .flatMap(shard -> Stream.of(shard.owner(), shard.isServedByOwner() ? null : shard.target()))
-                .filter(group -> group != null && group.needsRepair())
-                .distinct()
-                .toList();
+        List<GroupDiagnosis> broken = findBrokenGroups(shards);
         boolean needsTarget = shards.stream().anyMatch(shard -> !shard.isServedByOwner());
         throw new UserException(
                 ExitCode.CONFLICT,

@@ -3,7 +3,6 @@ package kvctl.cli.command.shard;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.output.Column;
@@ -26,10 +25,6 @@ import picocli.CommandLine.Parameters;
         header = "Add a group as 'join' does, and show which shards move there, and when.",
         footer = {"  Add a group:", "    kvctl explain join g3 n1 n2 n3"})
 final class ExplainJoinCommand implements Callable<Integer> {
-    private static final long POLL_INTERVAL_MS = 10;
-
-    /** How long to wait before reporting what the migrations are waiting for. Most joins finish sooner. */
-    private static final long STALL_REPORT_DELAY_MS = 2_000;
 
     private final Shell shell;
     private final Map<Integer, MigrationTiming> timings = new HashMap<>();
@@ -38,7 +33,6 @@ final class ExplainJoinCommand implements Callable<Integer> {
     private List<String> args;
 
     private long startNs;
-    private String lastWaitReason = "";
 
     /**
      * The size and timing of one shard's migration. Times are in milliseconds since the join was requested, and are
@@ -65,7 +59,7 @@ final class ExplainJoinCommand implements Callable<Integer> {
                 shell.connection().admin().reconfigure("join " + String.join(" ", args), join, 0);
         long committedMs = elapsedMs();
         List<Configuration.Move> moves = change.before().movesTo(change.after());
-        trackMigrations(moves);
+        trackMigrations(change, moves);
         printTimings(change, moves, committedMs);
         return 0;
     }
@@ -74,30 +68,13 @@ final class ExplainJoinCommand implements Callable<Integer> {
         return (shell.clock().nowNs() - startNs) / 1_000_000;
     }
 
-    private void trackMigrations(List<Configuration.Move> moves) {
+    private void trackMigrations(Response.Reconfigured change, List<Configuration.Move> moves) {
         moves.forEach(move -> timings.put(move.shardId(), new MigrationTiming()));
-        MigrationProgress.pollUntilDone(shell, POLL_INTERVAL_MS, () -> {
-            ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
+        new MigrationProgress(shell, change).awaitMoves(() -> {
+            ShardStatusView view = ShardStatusView.poll(shell.connection());
             moves.forEach(move -> updateMigrationTiming(view, move, timings.get(move.shardId())));
-            reportMigrationStallReason(view);
             return timings.values().stream().noneMatch(timing -> timing.servedMs == null);
         });
-    }
-
-    private void reportMigrationStallReason(ShardStatusView view) {
-        if (elapsedMs() < STALL_REPORT_DELAY_MS) {
-            return;
-        }
-        String reason = timings.entrySet().stream()
-                .filter(timing -> timing.getValue().servedMs == null)
-                .map(timing -> view.migrationWaitReason(timing.getKey()))
-                .filter(Objects::nonNull)
-                .findFirst()
-                .orElse(lastWaitReason);
-        if (!reason.equals(lastWaitReason)) {
-            shell.printInfo(MigrationProgress.formatStallMessage(view, reason));
-            lastWaitReason = reason;
-        }
     }
 
     private void updateMigrationTiming(ShardStatusView view, Configuration.Move move, MigrationTiming timing) {

@@ -10,9 +10,7 @@ import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.core.diagnosis.Diagnosis;
-import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.diagnosis.NewGroupPlacer;
-import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.node.health.NodeCondition;
@@ -20,7 +18,6 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
-import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -120,13 +117,9 @@ public final class JoinGroupCommand implements Callable<Integer> {
                 ? chooseNodes(map, names)
                 : parseGroups(map, names);
         if (!skipQuorumCheck.yes && !runner.isPlanOnly()) {
-            requireQuorums(groups, diagnose(map));
+            QuorumPrecheck.requireQuorumsOfNewGroups(shell, groups);
         }
         return new Change.Join(groups);
-    }
-
-    private Diagnosis diagnose(ShardMap map) {
-        return shell.connection().diagnose(shell.connection().fetchClusterView(map));
     }
 
     /** Returns whether a name is numbered like the groups. Another one, as in {@code join n4}, may be meant for a node. */
@@ -146,7 +139,7 @@ public final class JoinGroupCommand implements Callable<Integer> {
      * so that the command can be repeated.
      */
     private List<Change.NewGroup> chooseNodes(ShardMap map, List<String> names) {
-        Diagnosis diagnosis = diagnose(map);
+        Diagnosis diagnosis = shell.connection().diagnose();
         NewGroupPlacer placer = new NewGroupPlacer(map);
         List<Change.NewGroup> groups = new ArrayList<>();
         for (String name : names) {
@@ -176,27 +169,6 @@ public final class JoinGroupCommand implements Callable<Integer> {
         } else if (group.nodeIds().size() == 2) {
             shell.printInfo("Group '" + group.name() + "' has only two nodes: it is unavailable if either fails."
                     + " Three nodes tolerate one failure.");
-        }
-    }
-
-    /**
-     * Rejects a new group unless a majority of its nodes respond. Shards assigned to a group that cannot accept them
-     * cannot be reassigned until that group is available.
-     */
-    private void requireQuorums(List<Change.NewGroup> groups, Diagnosis diagnosis) {
-        for (Change.NewGroup group : groups) {
-            List<NodeDiagnosis> unresponsive = diagnosis.nodes().stream()
-                    .filter(node -> group.nodeIds().contains(node.nodeId())
-                            && !node.condition().responds())
-                    .toList();
-            if (2 * unresponsive.size() >= group.nodeIds().size()) {
-                DiagnosisText text = shell.describe(diagnosis);
-                throw new UserException(
-                        ExitCode.UNSAFE,
-                        "Not changed. " + group.name() + " would have no majority: "
-                                + text.describeConditions(unresponsive) + ".",
-                        String.join("\n", text.causes()) + "\n--yes joins anyway");
-            }
         }
     }
 

@@ -54,7 +54,7 @@ public final class ListMigrationsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
+        ShardStatusView view = ShardStatusView.poll(shell.connection());
         if (phases) {
             MigrationPhaseTable.print(shell, view, fetchPhases(view));
             printIdlePausedOrThrottledNotes(view.shardMap());
@@ -71,7 +71,7 @@ public final class ListMigrationsCommand implements Callable<Integer> {
         boolean measureRate = !before.isEmpty() && !view.shardMap().steering().paused();
         if (measureRate) {
             shell.sleep(RATE_SAMPLE_INTERVAL_MS);
-            view = shell.connection().sendAndAwait(ShardStatusView::fetch);
+            view = ShardStatusView.poll(shell.connection());
         }
         double seconds = (shell.clock().nowNs() - startNs) / 1e9;
         ShardMap map = view.shardMap();

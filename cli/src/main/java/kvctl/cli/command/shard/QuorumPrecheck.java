@@ -1,14 +1,16 @@
 package kvctl.cli.command.shard;
 
 import java.util.List;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
-import kvctl.cluster.view.ClusterView;
 import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.NodeReport;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
@@ -23,7 +25,6 @@ import org.jspecify.annotations.Nullable;
  * until the migrations have finished or are cancelled.
  */
 final class QuorumPrecheck {
-    private static final long POLL_INTERVAL_MS = 100;
 
     private QuorumPrecheck() {}
 
@@ -44,13 +45,14 @@ final class QuorumPrecheck {
         if (moves.isEmpty()) {
             return;
         }
-        Diagnosis diagnosis = shell.pollUntil(
-                Math.max(ClusterView.ELECTION_WAIT_MS, shell.settings().requestTimeoutMs()),
-                POLL_INTERVAL_MS,
-                () -> shell.connection()
-                        .diagnose(shell.connection()
-                                .fetchClusterView(shell.connection().shardMap())),
-                latest -> findUnavailableGroups(latest, moves).isEmpty());
+        Diagnosis diagnosis = new ClusterWait(
+                        shell,
+                        "a leader of each group that the change needs",
+                        obstacles -> obstacles.ofGroups(findUnavailableGroups(obstacles.diagnosis(), moves)))
+                .limitedToElection()
+                .until(
+                        () -> shell.connection().diagnose(),
+                        latest -> findUnavailableGroups(latest, moves).isEmpty());
         List<GroupDiagnosis> unavailable = findUnavailableGroups(diagnosis, moves);
         if (!unavailable.isEmpty()) {
             DiagnosisText text = shell.describe(diagnosis);
@@ -58,6 +60,39 @@ final class QuorumPrecheck {
                     ExitCode.UNSAFE,
                     "Not changed. " + text.describeUnavailable(unavailable) + " The shards could not move.",
                     suggestRemedy(text, unavailable) + "--yes makes the change anyway");
+        }
+    }
+
+    /** Requires that each new group would have a majority with space, because its shards could not arrive otherwise. */
+    static void requireQuorumsOfNewGroups(Shell shell, List<Change.NewGroup> groups) {
+        Function<Diagnosis, List<GroupDiagnosis>> findBroken = diagnosis -> groups.stream()
+                .map(group -> diagnosis.predictGroup(group.name(), group.nodeIds()))
+                .filter(group -> group.needsRepair() || !group.hasMajority())
+                .toList();
+        // Nodes need a moment to reconnect after a fault has been healed.
+        Diagnosis diagnosis = new ClusterWait(
+                        shell,
+                        "the nodes of the new group",
+                        obstacles -> obstacles.ofGroups(findBroken.apply(obstacles.diagnosis())))
+                .limitedTo(NodeReport.CONNECT_TIME_MS)
+                .limitedIfBlockedTo(0)
+                .until(
+                        () -> shell.connection().diagnose(),
+                        latest -> findBroken.apply(latest).stream()
+                                .noneMatch(group -> GroupDiagnosis.isMajority(
+                                        group.group(),
+                                        id -> latest.node(id) != null
+                                                && latest.node(id).condition().responds())));
+        List<GroupDiagnosis> broken = findBroken.apply(diagnosis);
+        if (!broken.isEmpty()) {
+            GroupDiagnosis group = broken.get(0);
+            DiagnosisText text = shell.describe(diagnosis);
+            throw new UserException(
+                    ExitCode.UNSAFE,
+                    "Not changed. " + group.name() + " would have no majority: "
+                            + text.describeMissingMembers(List.of(group)) + ".",
+                    String.join("\n", text.abbreviate(text.causeFinder().among(group.members(), false)))
+                            + "\n--yes joins anyway");
         }
     }
 
@@ -82,7 +117,7 @@ final class QuorumPrecheck {
      * Returns the sources and targets of the moves that cannot serve writes now. They must have joined already. A source
      * needs no space, so that shards can leave a full group.
      */
-    static List<GroupDiagnosis> findUnavailableGroups(Diagnosis diagnosis, List<Configuration.Move> moves) {
+    private static List<GroupDiagnosis> findUnavailableGroups(Diagnosis diagnosis, List<Configuration.Move> moves) {
         return moves.stream()
                 .flatMap(move -> Stream.of(move.fromGroupId(), move.toGroupId()))
                 .filter(id -> id != ShardMap.NO_GROUP)

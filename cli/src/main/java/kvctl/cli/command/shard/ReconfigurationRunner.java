@@ -12,7 +12,6 @@ import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ReplicaChange;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
-import kvctl.cluster.view.Time;
 import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.Change;
@@ -20,7 +19,6 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
-import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import kvctl.text.Words;
@@ -54,6 +52,9 @@ final class ReconfigurationRunner {
 
     /** The {@code --vnodes} option of a command whose plan compares the placements, or null for other commands. */
     private final @Nullable VnodesOption vnodes;
+
+    /** Whether the last reported change of replicas has finished. */
+    private boolean areReplicasInPlace;
 
     ReconfigurationRunner() {
         this(null);
@@ -119,7 +120,7 @@ final class ReconfigurationRunner {
         }
         reportResult(shell, "rebalance", result, map, true);
         boolean replicasMove = wasMoving || !isUnchanged;
-        if (replicasMove && (plan || !waits(shell))) {
+        if (replicasMove && (plan || !areReplicasInPlace)) {
             shell.printInfo("The leaders spread by themselves once the replicas are in place.");
             return 0;
         } else if (plan) {
@@ -221,18 +222,27 @@ final class ReconfigurationRunner {
                 : ReplicaChange.ofDataGroups(shell, previousMap, result);
         change.warnIfToleranceIsLost();
         int moves = result.before().movesTo(result.after()).size();
-        if (waits(shell) && replicaChange) {
-            awaitReplicaPlacement(shell, change);
-        } else if (waits(shell) && moves > 0) {
-            shell.printInfo(formatShardCount(moves) + " moved in "
-                    + new MigrationProgress(shell, result).displayUntilComplete());
+        if (replicaChange) {
+            areReplicasInPlace = awaitMoves(shell, () -> {
+                String time = change.awaitPlacement();
+                change.requireNotSuperseded();
+                shell.printInfo("All replicas are in place after " + time);
+            });
+        } else if (moves > 0) {
+            awaitMoves(
+                    shell,
+                    () -> shell.printInfo(formatShardCount(moves) + " moved in "
+                            + new MigrationProgress(shell, result).displayUntilComplete()));
         }
         return 0;
     }
 
     private boolean waits(Shell shell) {
         return wait
-                || !noWait && shell.console().isStdoutTty() && shell.console().isStderrTty();
+                || !noWait
+                        && (shell.waitDeadlineMs() != null
+                                || shell.console().isStdoutTty()
+                                        && shell.console().isStderrTty());
     }
 
     /** Prints for people what a join, a leave or a move does, what has moved, and how to undo it. */
@@ -242,24 +252,25 @@ final class ReconfigurationRunner {
         String prefix = shell.isRepl() ? "" : shell.settings().commandPrefix() + " ";
         printWrapped(shell, text.effect());
         ReplicaChange.ofDataGroups(shell, map, result).warnIfToleranceIsLost();
-        if (!moves.isEmpty() && waits(shell)) {
-            String time = new MigrationProgress(shell, result).displayUntilComplete();
-            printWrapped(
-                    shell,
-                    "Moved " + formatShardCount(moves.size()) + describeMovedKeys(shell, moves) + " in " + time + ". "
-                            + text.distribution());
-        }
+        boolean isFinished = moves.isEmpty()
+                || awaitMoves(shell, () -> {
+                    String time = new MigrationProgress(shell, result).displayUntilComplete();
+                    printWrapped(
+                            shell,
+                            "Moved " + formatShardCount(moves.size()) + describeMovedKeys(shell, moves) + " in " + time
+                                    + ". " + text.distribution());
+                });
         if (shell.settings().isQuiet()) {
             return;
         }
         if (!moves.isEmpty() && !waits(shell)) {
             printWrapped(shell, "'" + prefix + "migrations' shows the progress.");
-            if (!result.before().groups().isEmpty()
-                    && result.after().groups().size()
-                            <= result.before().groups().size()) {
-                // Unlike 'leave', the commands below are refused while shards move.
-                shell.console().println("undo: " + prefix + "migrate cancel");
-            }
+        }
+        if (!isFinished
+                && !result.before().groups().isEmpty()
+                && result.after().groups().size() <= result.before().groups().size()) {
+            // Unlike 'leave', the commands below are refused while shards move.
+            shell.console().println("undo: " + prefix + "migrate cancel");
         }
         text.undoCommands().forEach(command -> shell.console().println("undo: " + prefix + command));
     }
@@ -267,7 +278,7 @@ final class ReconfigurationRunner {
     /** Returns a phrase with the number of keys in the moved shards, or an empty string if not all are reported. */
     private static String describeMovedKeys(Shell shell, List<Configuration.Move> moves) {
         try {
-            ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
+            ShardStatusView view = ShardStatusView.poll(shell.connection());
             long keys = 0;
             for (Configuration.Move move : moves) {
                 ShardStatus status = view.statusInGroup(move.shardId(), move.toGroupId());
@@ -291,21 +302,23 @@ final class ReconfigurationRunner {
         return change instanceof Change.Place || change instanceof Change.Spread;
     }
 
-    /** Waits until every group has its assigned replicas and all of them are voters. */
-    private static void awaitReplicaPlacement(Shell shell, ReplicaChange change) {
-        long startNs = shell.clock().nowNs();
-        int remaining = -1;
-        while (remaining != 0) {
-            int before = remaining;
-            remaining = shell.connection().admin().awaitMigrations(Time.FOREVER_MS, count -> count != before);
-            if (remaining > 0) {
-                shell.printInfo(Words.formatCount(remaining, "group")
-                        + (remaining == 1 ? " is still copying" : " are still copying") + " data to other nodes");
+    /**
+     * Runs a wait for the moves if the command is to wait, and returns whether they have finished. If the REPL ends a
+     * wait that the user has not asked for, the command has still succeeded.
+     */
+    private boolean awaitMoves(Shell shell, Runnable waitAndReport) {
+        try {
+            if (waits(shell)) {
+                waitAndReport.run();
             }
+            return waits(shell);
+        } catch (UserException e) {
+            if (e.code() != ExitCode.EXPECTATION || wait || shell.waitDeadlineMs() != null) {
+                throw e;
+            }
+            shell.printInfo(e.getMessage() + "\n" + e.hint());
+            return false;
         }
-        change.requireNotSuperseded();
-        shell.printInfo("All replicas are in place after "
-                + Durations.format((shell.clock().nowNs() - startNs) / 1_000_000));
     }
 
     /**
@@ -363,8 +376,7 @@ final class ReconfigurationRunner {
     /** Prints the plan for a shard change, with one row per migration followed by the totals. */
     private int printMigrationPlan(Shell shell, Response.Reconfigured plan) {
         List<Configuration.Move> moves = plan.before().movesTo(plan.after());
-        ShardStatusView view =
-                moves.isEmpty() && vnodes == null ? null : shell.connection().sendAndAwait(ShardStatusView::fetch);
+        ShardStatusView view = moves.isEmpty() && vnodes == null ? null : ShardStatusView.poll(shell.connection());
         PlanComparisonPrinter comparison =
                 vnodes == null ? null : new PlanComparisonPrinter(plan, view, vnodes.value());
         List<ShardStatus> statuses = new ArrayList<>();

@@ -3,6 +3,7 @@ package kvctl.cli.command.shard;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.protocol.ShardMap;
@@ -42,10 +43,12 @@ public final class TransferLeadershipCommand implements Callable<Integer> {
                     node + " has no replica of " + groupName + ".", "kvctl replica add " + groupName + " " + node);
         }
         int previousLeaderId = shell.connection().fetchClusterView(map).leaderId(group.groupId());
-        if (!shell.connection()
-                .admin()
-                .transferLeadership(group, nodeId, shell.settings().requestTimeoutMs())) {
-            throw new UserException(
+        long timeoutMs = shell.settings().requestTimeoutMs();
+        ClusterWait wait = new ClusterWait(
+                shell, node + " to lead " + groupName, obstacles -> obstacles.ofNodes(id -> id == nodeId));
+        if (!wait.limitedTo(timeoutMs)
+                .until(() -> shell.connection().admin().tryTransferLeadership(group, nodeId, timeoutMs))) {
+            throw wait.failure(
                     ExitCode.NO_QUORUM,
                     node + " does not lead " + groupName + " yet.",
                     "kvctl status shows the leader");

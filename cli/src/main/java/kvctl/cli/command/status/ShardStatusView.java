@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.client.KvClient;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.ShardMap;
@@ -24,6 +25,12 @@ public record ShardStatusView(ClusterView cluster, Map<Integer, Map<Integer, Sha
     /** Finds the leader of each data group and then fetches the shard statuses from those leaders. */
     public static CompletableFuture<ShardStatusView> fetch(KvClient client) {
         return ClusterView.fetch(client, null).thenCompose(cluster -> fetchFromLeaders(client, cluster));
+    }
+
+    /** Fetches the view for a command, without waiting for paused nodes. */
+    public static ShardStatusView poll(ClusterConnection connection) {
+        ClusterView cluster = connection.fetchClusterView(null);
+        return connection.sendAndAwait(client -> fetchFromLeaders(client, cluster));
     }
 
     private static CompletableFuture<ShardStatusView> fetchFromLeaders(KvClient client, ClusterView cluster) {

@@ -40,7 +40,7 @@ public final class ShardsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
+        ShardStatusView view = ShardStatusView.poll(shell.connection());
         Console console = shell.console();
         Diagnosis known = shell.isTableOutput() || view.shardMap().moves() > 0
                 ? shell.connection().diagnose(view.cluster())

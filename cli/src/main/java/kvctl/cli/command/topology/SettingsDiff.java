@@ -12,7 +12,7 @@ import kvctl.cli.command.certs.NodeCertificates;
 import kvctl.cli.command.certs.NodeSecurityCheck;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.ClusterStartPlan;
-import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Shell;
@@ -167,7 +167,7 @@ final class SettingsDiff {
         shell.printInfo("Applying " + String.join(", ", names) + " " + describeRestart() + ".");
         if (needsSimultaneousRestart()) {
             shell.selection().disconnect();
-            new LocalNodeStarter(shell, dir, target).restart(nodes, this::writeTarget, waitMs);
+            new LocalNodeProcesses(shell, dir, target).restart(nodes, this::writeTarget, waitMs);
             return List.of();
         }
         for (Map.Entry<String, Topology> node : outdatedNodes.entrySet()) {

@@ -255,12 +255,14 @@ public final class CauseFinder {
             causes.add(
                     isCancellable ? cause.withAdvice(text.quoteCommand("migrate cancel") + " takes it back.") : cause);
         }
-        if (diagnosis.areMovesPaused()) {
-            MigrationPhase phase = diagnosis.map().steering().pauseAt();
-            causes.add(Cause.of("Moves are paused" + (phase == null ? "." : " at " + phase.word() + "."))
-                    .withUndo(text.command("migrate resume")));
-        }
+        causes.addAll(ofPausedMoves());
         return causes;
+    }
+
+    List<Cause> ofPausedMoves() {
+        MigrationPhase phase = diagnosis.map().steering().pauseAt();
+        Cause pause = Cause.of("Moves are paused" + (phase == null ? "." : " at " + phase.word() + "."));
+        return diagnosis.areMovesPaused() ? List.of(pause.withUndo(text.command("migrate resume"))) : List.of();
     }
 
     /** Describes either the overdue tasks of automatic placement, or the others. */

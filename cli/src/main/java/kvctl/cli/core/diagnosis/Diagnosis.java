@@ -25,7 +25,6 @@ import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.PlacementTask;
-import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.SlowNode;
 import org.jspecify.annotations.Nullable;
@@ -198,12 +197,7 @@ public final class Diagnosis {
 
     boolean isInAnyMajority(int id) {
         return groups.stream()
-                .anyMatch(group -> hasMajority(group) && group.connected().contains(id));
-    }
-
-    private static boolean hasMajority(GroupDiagnosis group) {
-        return group.leaderId() != 0
-                || 2 * group.connected().size() > group.members().size();
+                .anyMatch(group -> group.hasMajority() && group.connected().contains(id));
     }
 
     /** Returns whether a member cannot reach its leader or, if there is no majority, the other working members. */
@@ -211,7 +205,7 @@ public final class Diagnosis {
         if (!group.members().contains(id)) {
             return false;
         }
-        if (hasMajority(group)) {
+        if (group.hasMajority()) {
             return group.leaderId() == 0
                     ? network.connectedTo(id, group.connected()).isEmpty()
                     : !network.areConnected(id, group.leaderId());
@@ -292,6 +286,16 @@ public final class Diagnosis {
                 .filter(each -> each.group().groupId() == groupId)
                 .findFirst()
                 .orElse(null);
+    }
+
+    /** Diagnoses a group that has not joined yet, as it would be once its nodes had created their replicas. */
+    public GroupDiagnosis predictGroup(String name, List<Integer> nodeIds) {
+        ShardMap.Group group = new ShardMap.Group(Integer.MAX_VALUE, name, nodeIds, 0);
+        Map<Integer, NodeReport> joined = new LinkedHashMap<>(reports);
+        joined.replaceAll((id, report) -> report.condition().responds() && report.condition() != NodeCondition.WIPED
+                ? report.withCondition(report.condition(), Map.of(group.groupId(), NodeReport.Replica.FOLLOWER))
+                : report);
+        return GroupDiagnosis.of(group, joined, network);
     }
 
     /** Returns the shards in the order of their ids. */
@@ -393,7 +397,7 @@ public final class Diagnosis {
     List<GroupDiagnosis> groupsWithMajorityIn(List<Integer> side) {
         return groups.stream()
                 .filter(group ->
-                        hasMajority(group) && group.connected().stream().anyMatch(side::contains))
+                        group.hasMajority() && group.connected().stream().anyMatch(side::contains))
                 .toList();
     }
 
@@ -482,8 +486,9 @@ public final class Diagnosis {
     private boolean acceptsWrites(GroupDiagnosis group) {
         return group.state() == GroupDiagnosis.State.AVAILABLE
                 || group.state() == GroupDiagnosis.State.UNKNOWN
-                        && (group.leaderId() != 0 || !group.reportsRoles() && hasMajority(group))
-                        && group.connected().stream().noneMatch(id -> node(id).condition() == NodeCondition.FULL);
+                        && (group.leaderId() != 0 || !group.reportsRoles() && group.hasMajority())
+                        && group.connected().stream()
+                                .allMatch(id -> reports.get(id).condition() == NodeCondition.UP);
     }
 
     public boolean areAllNodesPaused() {
@@ -553,10 +558,7 @@ public final class Diagnosis {
         Map<Integer, NodeReport.Replica> replicas = new LinkedHashMap<>();
         for (GroupDiagnosis group : groups) {
             if (group.members().contains(nodeId) || group.group().nodeIds().contains(nodeId)) {
-                replicas.put(
-                        group.group().groupId(),
-                        new NodeReport.Replica(
-                                Role.FOLLOWER.word(), 0, 0, NodeReport.Replica.UNKNOWN_INDEX, List.of()));
+                replicas.put(group.group().groupId(), NodeReport.Replica.FOLLOWER);
             }
         }
         return replicas;

@@ -7,8 +7,6 @@ import kvctl.client.KvException;
 import kvctl.cluster.RunningFaults;
 import kvctl.cluster.RunningFaults.Answer;
 import kvctl.cluster.RunningFaults.Question;
-import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
@@ -16,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /** Queries the nodes of the connected cluster for their leaders and active faults. */
 public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
     /** The request timeout for a paused node, which is unlikely to respond. */
-    private static final long PAUSED_NODE_TIMEOUT_MS = 1_000;
+    private static final long PAUSED_NODE_TIMEOUT_MS = 200;
 
     private final Shell shell;
     private final ClusterConnection connection;
@@ -97,8 +95,7 @@ public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
      * may be busy, so it gets the normal request timeout unless it is paused.
      */
     private long faultRequestTimeoutMs(String node) {
-        ClusterDir dir = connection.targetCluster().dir();
-        boolean isPaused = dir != null && dir.state(node) == NodeRun.State.PAUSED;
+        boolean isPaused = shell.diagnoser(connection.targetCluster()).isPaused(node);
         return isPaused ? PAUSED_NODE_TIMEOUT_MS : shell.settings().requestTimeoutMs();
     }
 

@@ -11,7 +11,6 @@ import kvctl.cli.core.shell.FailureExplanation.FailedRequest;
 import kvctl.client.AdminClient;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.Poll;
 import kvctl.protocol.Change;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -29,8 +28,6 @@ public final class ClusterAdmin {
      * the target node was either not ready or lost the election.
      */
     private static final long TRANSFER_RETRY_MS = 1_000;
-
-    private static final long MIGRATION_POLL_INTERVAL_MS = 100;
 
     private final Shell shell;
     private final ClusterConnection connection;
@@ -66,28 +63,25 @@ public final class ClusterAdmin {
     }
 
     /**
-     * Transfers the leadership of a group to a node, retrying if the transfer has no effect. Writes block during a
+     * Makes one attempt to transfer the leadership of a group to a node. Writes block during a
      * transfer, so none is requested while the target node does not respond.
      *
      * @return false if the node is not the leader when the timeout expires
      */
-    public boolean transferLeadership(ShardMap.Group group, int nodeId, long timeoutMs) {
-        Poll.CheckedSupplier<Boolean, RuntimeException> attempt = () -> {
-            ClusterView view = connection.fetchClusterView(connection.shardMap());
-            if (view.leaderId(group.groupId()) == nodeId || !view.node(nodeId).isUp()) {
-                return view.leaderId(group.groupId()) == nodeId;
+    public boolean tryTransferLeadership(ShardMap.Group group, int nodeId, long timeoutMs) {
+        ClusterView view = connection.fetchClusterView(connection.shardMap());
+        if (view.leaderId(group.groupId()) == nodeId || !view.node(nodeId).isUp()) {
+            return view.leaderId(group.groupId()) == nodeId;
+        }
+        try {
+            connection.sendAndAwait(client -> client.admin().transferLeadershipAsync(group.groupId(), nodeId));
+        } catch (KvException e) {
+            if (!e.code().retryable()) {
+                throw e;
             }
-            try {
-                connection.sendAndAwait(client -> client.admin().transferLeadershipAsync(group.groupId(), nodeId));
-            } catch (KvException e) {
-                if (!e.code().retryable()) {
-                    throw e;
-                }
-            }
-            long retryAfterMs = Math.min(timeoutMs, TRANSFER_RETRY_MS);
-            return awaitLeader(connection.shardMap(), group.groupId(), id -> id == nodeId, retryAfterMs) != null;
-        };
-        return shell.pollUntil(timeoutMs, POLL_INTERVAL_MS, attempt);
+        }
+        long retryAfterMs = Math.min(timeoutMs, TRANSFER_RETRY_MS);
+        return awaitLeader(connection.shardMap(), group.groupId(), id -> id == nodeId, retryAfterMs) != null;
     }
 
     /** Waits until a node accepted by {@code isWanted} leads the group, and returns that node, or null on timeout. */
@@ -111,26 +105,10 @@ public final class ClusterAdmin {
     }
 
     /**
-     * Waits for the moves of replicas, and of the shards that the latest change has reassigned, until {@code isEnough}
-     * accepts their number or the timeout expires.
-     *
-     * @return the number of migrations that are still pending
+     * Counts the moves of replicas, and of the shards that the latest change has reassigned. Returns 1 while the
+     * controller is unavailable, because its own replicas may be migrating.
      */
-    public int awaitMigrations(long timeoutMs, Predicate<Integer> isEnough) {
-        try {
-            return shell.pollUntil(
-                    timeoutMs,
-                    MIGRATION_POLL_INTERVAL_MS,
-                    () -> shell.connection().admin().countPendingMigrations(),
-                    isEnough);
-        } catch (Shell.CancelledException e) {
-            shell.printInfo("The moves of the replicas have not finished; kvctl wait migrated waits for them.");
-            throw e;
-        }
-    }
-
-    /** Returns 1 while the controller is unavailable, because its own replicas may be migrating. */
-    private int countPendingMigrations() {
+    public int countPendingMigrations() {
         try {
             Response.ConfigurationReply latest = fetchShardConfiguration(0);
             long number = latest.configuration().number();
@@ -196,9 +174,12 @@ public final class ClusterAdmin {
      * @param timeoutMs the time after which the latest map that the nodes have is returned instead
      */
     public ShardMap awaitLatestShardMap(long timeoutMs) {
-        long number = fetchShardConfiguration(0).configuration().number();
-        return shell.pollUntil(
-                timeoutMs, POLL_INTERVAL_MS, connection::fetchShardMap, fetched -> fetched.number() >= number);
+        return awaitShardMap(fetchShardConfiguration(0).configuration().number(), timeoutMs);
+    }
+
+    ShardMap awaitShardMap(long number, long timeoutMs) {
+        Predicate<ShardMap> isCurrent = map -> map.number() >= number;
+        return shell.pollUntil(timeoutMs, POLL_INTERVAL_MS, () -> connection.fetchShardMap(isCurrent), isCurrent);
     }
 
     private AdminClient admin() {

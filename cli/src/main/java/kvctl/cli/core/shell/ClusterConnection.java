@@ -5,6 +5,7 @@ import java.util.Collections;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.output.KeyTextCodec;
@@ -268,6 +269,14 @@ public final class ClusterConnection implements AutoCloseable {
     /** Fetches the latest shard map and caches it. */
     public ShardMap fetchShardMap() {
         map = await(client().admin().shardMapAsync());
+        return map;
+    }
+
+    /** Fetches the shard map, and asks all nodes if it is outdated, because a node that is cut off never gets a newer one. */
+    public ShardMap fetchShardMap(Predicate<ShardMap> isCurrent) {
+        if (!isCurrent.test(fetchShardMap())) {
+            map = fetchClusterView(map).map();
+        }
         return map;
     }
 

@@ -78,7 +78,11 @@ public record ClusterDiagnoser(@Nullable Processes processes) {
 
     /** Queries the status of all nodes, without waiting for the paused ones. */
     public CompletableFuture<ClusterView> fetchView(KvClient client, @Nullable ShardMap known, long nodeTimeoutMs) {
-        return ClusterView.fetch(client, known, nodeTimeoutMs, node -> processes != null && processes.isPaused(node));
+        return ClusterView.fetch(client, known, nodeTimeoutMs, this::isPaused);
+    }
+
+    public boolean isPaused(String node) {
+        return processes != null && processes.isPaused(node);
     }
 
     private boolean isHalted() {

@@ -130,6 +130,12 @@ final class FailureExplanation {
                 .toList();
     }
 
+    /** Returns whether a node has refused the request for a reason that no diagnosis shows. */
+    private boolean isOverload() {
+        return error.code() == KvException.Code.BUSY
+                && needed.stream().noneMatch(group -> group.state() == GroupDiagnosis.State.UNKNOWN);
+    }
+
     private boolean isReadFromOutsider() {
         int from = request.fromNodeId();
         return from > 0
@@ -155,7 +161,7 @@ final class FailureExplanation {
         if (broken.isEmpty() && isMigrationPaused) {
             return List.of(text.quoteCommand("migrate resume") + " lets the move finish.");
         }
-        if (broken.isEmpty() && error.code() == KvException.Code.BUSY) {
+        if (broken.isEmpty() && isOverload()) {
             return List.of();
         }
         Set<Integer> nodeIds = new HashSet<>(Set.of(clientNodeId));
@@ -204,7 +210,7 @@ final class FailureExplanation {
         if (!electing.isEmpty()) {
             return describeGroups(electing, "has", "have") + " not elected a leader yet.";
         }
-        if (request.key() == null || error.code() == KvException.Code.BUSY) {
+        if (request.key() == null || isOverload()) {
             return null;
         }
         if (shard().isFrozen()) {

@@ -3,6 +3,7 @@ package kvctl.cli.core.shell;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.cli.core.diagnosis.DomainLossWarning;
+import kvctl.cli.core.diagnosis.ObstacleFinder;
 import kvctl.client.KvException;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
@@ -15,7 +16,6 @@ import kvctl.text.UserException;
  * zone or host, and to detect that a later configuration has superseded the moves for which they have waited.
  */
 public final class ReplicaChange {
-    private static final long POLL_INTERVAL_MS = 20;
 
     private record GroupChange(String name, List<Integer> before, List<Integer> after) {}
 
@@ -47,11 +47,9 @@ public final class ReplicaChange {
         ReplicaChange change = new ReplicaChange(shell, previousMap, result);
         ShardMap.Group before = previousMap.group(ShardMap.CONTROLLER);
         try {
-            ShardMap map = shell.pollUntil(
-                    shell.settings().requestTimeoutMs(),
-                    POLL_INTERVAL_MS,
-                    shell.connection()::fetchShardMap,
-                    fetched -> fetched.number() >= result.after().number());
+            ShardMap map = shell.connection()
+                    .admin()
+                    .awaitShardMap(result.after().number(), shell.settings().requestTimeoutMs());
             List<Integer> after = map.group(ShardMap.CONTROLLER).nodeIds();
             change.groups.add(0, new GroupChange(before.name(), before.nodeIds(), after));
         } catch (KvException e) {
@@ -65,6 +63,32 @@ public final class ReplicaChange {
         DomainLossWarning warning = new DomainLossWarning(previousMap);
         groups.forEach(group -> warning.addGroup(group.name(), group.before(), group.after()));
         warning.lines().forEach(shell::printInfo);
+    }
+
+    /**
+     * Waits until every group has its assigned replicas and all of them are voters, and returns the time taken.
+     *
+     * @throws UserException with {@link ExitCode#EXPECTATION} if the wait ends first
+     */
+    public String awaitPlacement() {
+        ClusterWait wait = new ClusterWait(
+                shell,
+                "the replicas to move",
+                result.before().number() == result.after().number()
+                        ? ObstacleFinder::ofMoves
+                        : ObstacleFinder::ofReplicaMoves);
+        try {
+            if (wait.until(() -> shell.connection().admin().countPendingMigrations() == 0)) {
+                return wait.formatDuration();
+            }
+        } catch (Shell.CancelledException e) {
+            shell.printInfo("The moves of the replicas have not finished; kvctl wait migrated waits for them.");
+            throw e;
+        }
+        throw wait.failure(
+                ExitCode.EXPECTATION,
+                "The replicas have not moved yet.",
+                "The moves continue; 'kvctl wait migrated' waits for them.");
     }
 
     /**

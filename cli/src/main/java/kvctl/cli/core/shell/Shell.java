@@ -51,6 +51,7 @@ public final class Shell implements AutoCloseable {
     private boolean isApplyingTopology;
     private @Nullable ResultWithLatency lastResult;
     private @Nullable ReplListener replListener;
+    private @Nullable Long waitDeadlineMs;
 
     private volatile @Nullable CompletableFuture<?> currentWait;
     private volatile boolean cancelled;
@@ -85,6 +86,19 @@ public final class Shell implements AutoCloseable {
 
     public Console console() {
         return console;
+    }
+
+    public @Nullable Cluster injectedCluster() {
+        return injectedCluster;
+    }
+
+    /** Returns the time on the {@link #clock} at which the running command's {@code --max-wait} ends, or null. */
+    public @Nullable Long waitDeadlineMs() {
+        return waitDeadlineMs;
+    }
+
+    public void setWaitDeadlineMs(@Nullable Long deadlineMs) {
+        waitDeadlineMs = deadlineMs;
     }
 
     /** Returns the clock that commands must use to wait and to measure time. */
@@ -357,7 +371,7 @@ public final class Shell implements AutoCloseable {
     }
 
     /** Waits until the future completes or {@link #cancel} is called. */
-    <T> T await(CompletableFuture<T> future) {
+    public <T> T await(CompletableFuture<T> future) {
         // Wait on a copy, so that cancelling the wait does not cancel the request.
         CompletableFuture<T> copy = future.copy();
         currentWait = copy;

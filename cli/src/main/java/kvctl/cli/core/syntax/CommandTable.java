@@ -51,7 +51,8 @@ public final class CommandTable {
      * </pre>
      *
      * <p>The class name is relative to {@code kvctl.cli}. A trailing star means that the command and its subcommands
-     * need kvctl's own nodes and do not work with an external program. The optional tag is one of:
+     * need kvctl's own nodes and do not work with an external program. A plus sign gives the command
+     * {@code --max-wait}. The optional tag is one of:
      * <ul>
      * <li>{@code page}: the command may also be run from the web UI;
      * <li>{@code person}: the command is for interactive use and is left out of recordings;
@@ -62,10 +63,10 @@ public final class CommandTable {
     private static final String TABLE = """
             = clusters : local clusters and kvctl itself
             cluster       reads    quick           command.cluster.ParentCommands$ClusterParentCommand
-              up          changes  process_control command.cluster.ClusterUpCommand
+              up          changes  process_control command.cluster.ClusterUpCommand+
               down        changes  process_control command.cluster.ClusterDownCommand
-              restart     changes  process_control command.node.ClusterRestartCommand
-              repair      changes  process_control command.node.RepairCorruptNodeCommand*
+              restart     changes  process_control command.node.ClusterRestartCommand+
+              repair      changes  process_control command.node.RepairCorruptNodeCommand+*
               status      reads    read            command.node.ClusterStatusCommand
               list        reads    quick           command.cluster.ClusterListCommand
               use         reads    quick           command.cluster.ClusterUseCommand
@@ -106,7 +107,7 @@ public final class CommandTable {
               put         writes   write           ui.timeline.ExplainCommand$WriteSubcommand
               append      writes   write           ui.timeline.ExplainCommand$WriteSubcommand
               get         reads    read            ui.timeline.ExplainCommand$ReadSubcommand
-              join        moves    read            command.shard.ExplainJoinCommand
+              join        moves    read            command.shard.ExplainJoinCommand+
             shards        reads    read            command.status.ShardsCommand*
             locate        reads    read            command.status.LocateCommand*
             query         reads    read            command.shard.QueryConfigurationCommand*
@@ -114,7 +115,7 @@ public final class CommandTable {
             kill          changes  process_control command.node.NodeProcessCommand          page
             stop          changes  process_control command.node.NodeProcessCommand          page
             start         changes  process_control command.node.NodeProcessCommand          page
-            restart       changes  process_control command.node.NodeProcessCommand          page
+            restart       changes  process_control command.node.NodeProcessCommand+         page
             pause         breaks   process_control command.node.NodeProcessCommand          page
             resume        changes  process_control command.node.NodeProcessCommand          page
             partition     breaks   fault           command.fault.NetworkPartitionCommand     page
@@ -154,25 +155,25 @@ public final class CommandTable {
             demo          writes   workload        verify.suite.DemoCommand*
             = sharding nodes : add, remove and move nodes and shards
             node          moves    quick           command.cluster.ParentCommands$NodeParentCommand
-              add         moves    repeatable      command.node.NodeAddCommand*
-              remove      moves    repeatable      command.node.NodeRemoveCommand*
-              replace     moves    process_control command.node.NodeReplaceCommand*
+              add         moves    repeatable      command.node.NodeAddCommand+*
+              remove      moves    repeatable      command.node.NodeRemoveCommand+*
+              replace     moves    process_control command.node.NodeReplaceCommand+*
               run         moves    node            command.node.NodeRunCommand               plain
             replica       moves    quick           command.shard.ReplicaCommand*
-              add         moves    reconfiguration command.shard.ReplicaCommand$AddReplicaCommand
-              remove      moves    reconfiguration command.shard.ReplicaCommand$RemoveReplicaCommand
-              move        moves    reconfiguration command.shard.ReplicaCommand$MoveReplicaCommand
-            rebalance     moves    reconfiguration command.shard.RebalanceReplicasCommand*   page
+              add         moves    reconfiguration command.shard.ReplicaCommand$AddReplicaCommand+
+              remove      moves    reconfiguration command.shard.ReplicaCommand$RemoveReplicaCommand+
+              move        moves    reconfiguration command.shard.ReplicaCommand$MoveReplicaCommand+
+            rebalance     moves    reconfiguration command.shard.RebalanceReplicasCommand+*  page
             transfer      changes  reconfiguration command.shard.TransferLeadershipCommand*  page
-            join          moves    reconfiguration command.shard.JoinGroupCommand*           page
-            leave         moves    reconfiguration command.shard.LeaveGroupCommand*          page
-            move          moves    reconfiguration command.shard.MoveShardCommand*           page
+            join          moves    reconfiguration command.shard.JoinGroupCommand+*          page
+            leave         moves    reconfiguration command.shard.LeaveGroupCommand+*         page
+            move          moves    reconfiguration command.shard.MoveShardCommand+*          page
             migrate       moves    quick           command.shard.MigrationControlCommand*
               pause       moves    reconfiguration command.shard.MigrationControlCommand$PauseMigrationsCommand plain
               resume      moves    reconfiguration command.shard.MigrationControlCommand$ResumeMigrationsCommand plain
               slow        moves    reconfiguration command.shard.MigrationControlCommand$SlowMigrationsCommand plain
               throttle    moves    reconfiguration command.shard.MigrationControlCommand$ThrottleMigrationsCommand plain
-              cancel      moves    reconfiguration command.shard.CancelMigrationsCommand plain
+              cancel      moves    reconfiguration command.shard.CancelMigrationsCommand+ plain
             migrations    reads    read            command.shard.ListMigrationsCommand*
             = operations care : backups, checkpoints, topology files and deployment
             backup        reads    save            command.backup.BackupCommand*
@@ -210,6 +211,7 @@ public final class CommandTable {
             InterruptPolicy interruptPolicy,
             String className,
             boolean requiresBuiltInStore,
+            boolean hasMaxWait,
             String tag) {
         /**
          * Returns whether the web UI may run the command. Such a command terminates without user input and relates to
@@ -287,10 +289,11 @@ public final class CommandTable {
                         name,
                         ClusterEffect.valueOf(fields.get(1).toUpperCase(Locale.ROOT)),
                         InterruptPolicy.valueOf(fields.get(2).toUpperCase(Locale.ROOT)),
-                        fields.get(3).replace("*", ""),
+                        fields.get(3).replace("*", "").replace("+", ""),
                         fields.get(3).endsWith("*")
                                 || name.indexOf(' ') > 0
                                         && lookup(name.split(" ")[0]).requiresBuiltInStore(),
+                        fields.get(3).contains("+"),
                         fields.size() > 4 ? fields.get(4) : ""));
         if (name.indexOf(' ') < 0) {
             GROUPS.get(GROUPS.size() - 1).commands().add(name);

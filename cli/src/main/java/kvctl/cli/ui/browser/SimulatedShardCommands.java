@@ -163,11 +163,10 @@ record SimulatedShardCommands(SimulatedShardedCluster cluster, KvClient client, 
 
     private static boolean hasMajority(ClusterSnapshot snapshot, Configuration.Group group) {
         GroupDiagnosis existing = snapshot.diagnose().group(group.groupId());
-        long running = group.nodeIds().stream()
-                .filter(id -> snapshot.node(id).isResponsive())
-                .count();
         return existing == null
-                ? 2 * running > group.nodeIds().size()
+                ? snapshot.diagnose()
+                        .predictGroup(group.name(), group.nodeIds())
+                        .hasMajority()
                 : existing.state() == GroupDiagnosis.State.AVAILABLE;
     }
 

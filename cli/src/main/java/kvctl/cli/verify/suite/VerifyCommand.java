@@ -11,8 +11,10 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
+import kvctl.cli.core.diagnosis.ObstacleFinder;
 import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.program.grader.GradingOptions;
@@ -71,8 +73,6 @@ public final class VerifyCommand implements Callable<Integer> {
      * unhealthy.
      */
     private static final long HEALTH_TIMEOUT_MS = 10_000;
-
-    private static final long POLL_INTERVAL_MS = 50;
 
     private final Shell shell;
     private final Supplier<SystemUnderTest> clusterOpener;
@@ -250,13 +250,14 @@ public final class VerifyCommand implements Callable<Integer> {
      */
     static void requireHealthyCluster(Shell shell, String commandName) {
         ClusterConnection connection = shell.connection();
-        ClusterView view = shell.pollUntil(
-                HEALTH_TIMEOUT_MS,
-                POLL_INTERVAL_MS,
-                () -> connection.fetchClusterView(connection.shardMap()),
-                ClusterView::isSettled);
+        ClusterView view = new ClusterWait(shell, "a healthy cluster", obstacles -> obstacles.ofNodes(id -> true))
+                .limitedTo(HEALTH_TIMEOUT_MS)
+                .until(() -> connection.fetchClusterView(connection.shardMap()), ClusterView::isSettled);
         String problem = view.unhealthyReason();
-        if (problem == null && connection.admin().awaitMigrations(HEALTH_TIMEOUT_MS, remaining -> remaining == 0) > 0) {
+        if (problem == null
+                && !new ClusterWait(shell, "the moves to finish", ObstacleFinder::ofMoves)
+                        .limitedTo(HEALTH_TIMEOUT_MS)
+                        .until(() -> connection.admin().countPendingMigrations() == 0)) {
             problem = "shards or replicas are still moving";
         }
         if (problem != null) {

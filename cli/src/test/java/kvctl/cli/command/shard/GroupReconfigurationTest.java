@@ -99,8 +99,8 @@ final class GroupReconfigurationTest {
                     .containsPattern("11 +g2 +no majority")
                     .contains("Reads and writes fail for the keys of g2: n4 and n5 are cut off", "heal f1");
             assertThat(kvctl.runAndCancelAfter(8_000, "move 0 g2 --yes").err())
-                    .containsOnlyOnce("The shards are waiting, because g2 has no majority: n4 and n5 are cut off.")
-                    .contains("heal f1' restores the majority.");
+                    .containsOnlyOnce("can't finish, because g2 has no majority.")
+                    .contains("'isolate n4 n5' is active.", "heal f1");
         }
     }
 

@@ -365,12 +365,12 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     void stalledMigrationReportsReasonOnce() {
         cluster.startMigratingShard1("copying", 512, 1024, "");
         cluster.steering = new ShardMap.Steering(true, 0);
-        cluster.remainingMigrations.addAll(0, Collections.nCopies(12, 1));
+        cluster.remainingMigrations.addAll(0, Collections.nCopies(36, 1));
         cluster.controller = request -> cluster.createReconfiguredResponse(new int[] {1, 2, 2, 2}, "");
         assertThat(kv.run("move", "1", "g2", "--wait")).isZero();
         assertThat(kv.err())
-                .matches("0 of 1 shard moved\nThe shards are waiting: moves are paused; kvctl migrate resume "
-                        + "continues them\n1 shard moved in [0-9.]+ m?s\n");
+                .containsOnlyOnce("Moves are paused. undo: ")
+                .containsPattern("migrate resume\n1 shard moved in [0-9.]+ m?s\n");
     }
 
     /** A leadership transfer can fail because the target node was not ready yet, so the command retries it. */
@@ -566,9 +566,10 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         assertThat(kv.err())
                 .contains("Waited 200 ms for 'migrated': 1 move of configuration 3 is not finished.")
                 .contains("hint: kvctl status");
+        cluster.startMigratingShard1("copying", 512, 1024, "");
         cluster.steering = new ShardMap.Steering(true, 0);
         assertThat(kv.connectAndRun("wait migrated --timeout 200ms")).isEqualTo(10);
-        assertThat(kv.err()).contains("hint: moves are paused; kvctl migrate resume continues them");
+        assertThat(kv.err()).contains("hint: Moves are paused.", "migrate resume");
     }
 
     @Test
@@ -576,7 +577,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         long startNs = System.nanoTime();
         cluster.remainingMigrations.set(0, 1);
         assertThat(kv.run("wait", "migrated", "--timeout", "2s")).isEqualTo(10);
-        assertThat(kv.err()).startsWith("Waited 2.0 s");
+        assertThat(kv.err()).startsWith("Waiting for 'migrated'.\nWaited 2.0 s");
         assertThat((System.nanoTime() - startNs) / 1_000_000).isLessThan(10_000);
     }
 

@@ -293,7 +293,7 @@ final class BrokenCluster implements AutoCloseable {
             return;
         }
         switch (random.nextInt(24)) {
-            case 0, 1, 2 -> inject(Situation.KILLED_NODE, "kill " + node);
+            case 0, 1, 2 -> inject(Situation.KILLED_NODE, pickOne(List.of("kill ", "stop ")) + node);
             case 3 -> inject(Situation.PAUSED_NODE, "pause " + node);
             case 4 -> inject(Situation.ISOLATION, "isolate " + node);
             case 5, 6, 7 -> inject(Situation.PARTITION, "partition '" + randomSides() + "'");
@@ -325,11 +325,17 @@ final class BrokenCluster implements AutoCloseable {
 
     private void inject(Situation situation, String line) {
         ingredients.add(situation);
-        run(line);
-        predict();
+        if (line.matches("(kill|stop|pause) .*")) {
+            // A piped command reports the effect only if a group has lost its majority.
+            SimulatedShell.CommandResult result = run(line + (random.nextBoolean() ? " -o json" : ""));
+            prediction = hasBrokenLinks || !doomed.isEmpty() ? null : result.out() + result.err();
+        } else {
+            run(line);
+            predict();
+        }
     }
 
-    /** Records the sentence that a fault command prints, which the emulated process commands leave out. */
+    /** Records the predicted effect, which a command prints only for the more severe faults. */
     private void predict() {
         // A failure of the network stays invisible behind a fault on the same link, and for its first seconds.
         long running = countRunning();

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -45,7 +46,11 @@ class DiagnosisTruthTest {
     private static final int DEFAULT_SEEDS = 200;
     private static final String COMMAND = "kvctl -c \\S+ ";
     private static final Pattern REMEDY = Pattern.compile("'" + COMMAND + "([^']+)'(?=[^.]* (restores|lets) the)");
-    private static final Pattern UNDO = Pattern.compile("undo: " + COMMAND + "(.+)");
+    private static final Pattern UNDO = Pattern.compile("(?:undo|hint): " + COMMAND + "(.+)");
+
+    /** The conditions that need a slow start, or the handshake between real nodes. */
+    private static final EnumSet<NodeCondition> CONDITIONS_OF_REAL_PROCESSES =
+            EnumSet.of(NodeCondition.STARTING, NodeCondition.NEW, NodeCondition.WIPED, NodeCondition.FOREIGN);
 
     /** The ingredients that the seeds of this run have used. */
     private static final Set<Object> INGREDIENTS = new HashSet<>();
@@ -70,6 +75,8 @@ class DiagnosisTruthTest {
     static void seedsHaveUsedEveryKindOfFailure() {
         if (seedCount >= DEFAULT_SEEDS) {
             assertThat(INGREDIENTS)
+                    .containsAll(EnumSet.complementOf(CONDITIONS_OF_REAL_PROCESSES))
+                    .containsAll(EnumSet.complementOf(EnumSet.of(NodeRun.State.NEW)))
                     .containsAll(FaultCommands.KINDS)
                     .contains((Object[]) MigrationPhase.values())
                     .contains((Object[]) HiddenNodes.values())
@@ -143,10 +150,13 @@ class DiagnosisTruthTest {
         views.forEach(promises::checkText);
         new SideStatements(cluster, probe).check(views);
         promises.checkStatusJson(json);
+        if (cluster.prediction != null && cluster.prediction.startsWith("{")) {
+            new ObjectMapper().readTree(cluster.prediction).path("rows").forEach(promises::checkLostMajorities);
+        }
         canLoseMetrics.forEach((groupId, canLose) -> promises.checkCanLose("the metric", groupId, canLose));
-        checkCausesAreMentioned(diagnosis, views);
+        checkCausesAreMentioned(diagnosis, map, views);
         promises.checkTolerance(views.get("status"));
-        if (!probe.failedPuts().isEmpty() && !cluster.hasTimingFaults()) {
+        if (!probe.failedPuts().isEmpty()) {
             checkHintRepairs(cluster.pickOne(probe.failedPuts()));
         }
         checkUndoRestoresHealth();
@@ -159,6 +169,7 @@ class DiagnosisTruthTest {
 
     private void checkNodes(Diagnosis diagnosis) {
         for (NodeDiagnosis node : diagnosis.nodes()) {
+            INGREDIENTS.addAll(List.of(node.condition(), cluster.stateOf(node.name())));
             if (cluster.isRunning(node.name())) {
                 assertThat(node.condition()).as("%s", node).isNotIn(NodeCondition.PAUSED, NodeCondition.DOWN);
             } else if (cluster.observer.equals(cluster.kvctl)) {
@@ -210,7 +221,7 @@ class DiagnosisTruthTest {
         return cluster.hasTimingFaults() ? Map.of() : highest;
     }
 
-    private void checkCausesAreMentioned(Diagnosis diagnosis, Map<String, String> views) {
+    private void checkCausesAreMentioned(Diagnosis diagnosis, ShardMap mapAfterViews, Map<String, String> views) {
         String status = views.get("status").replaceAll("\\s+", " ");
         if (cluster.hidden.isEmpty()) {
             for (FaultStatus fault : cluster.kvctl.diagnose().faults()) {
@@ -219,7 +230,7 @@ class DiagnosisTruthTest {
                         .containsPattern("heal( \\w+)* " + fault.id());
             }
         }
-        if (diagnosis.map().moves() > 0) {
+        if (diagnosis.map().moves() > 0 && mapAfterViews.moves() > 0) {
             assertThat(status).containsPattern("move of (shard|\\d+ shards)");
             assertThat(views.get("migrations")).doesNotContain("its turn");
         }
@@ -252,13 +263,15 @@ class DiagnosisTruthTest {
                 .map(match -> match.group(1))
                 .toList();
         if (remedies.isEmpty()) {
-            assertThat(cluster.hasBrokenLinks() || failure.err().contains("undo: "))
+            assertThat(cluster.hasBrokenLinks()
+                            || failure.code() == 0
+                            || failure.err().contains("undo: "))
                     .as("a command is recommended")
                     .isTrue();
             return;
         }
         String remedy = cluster.pickOne(remedies);
-        cluster.run(remedy);
+        typeHint(remedy);
         cluster.kvctl.cluster().runFor(BrokenCluster.SETTLE_MS);
         CommandResult retry = put(shard);
         Diagnosis after = cluster.kvctl.diagnose();
@@ -268,8 +281,18 @@ class DiagnosisTruthTest {
                 && remedy.startsWith("resume")
                 && countRules(after) > countRules(before);
 
-        if (after.map().taker(shard) == null && !hasRevealedFailure && !wasQualified) {
+        if (after.map().taker(shard) == null && !hasRevealedFailure && !wasQualified && !cluster.hasTimingFaults()) {
             assertThat(retry.code()).as("exit code of a put after '%s'", remedy).isZero();
+        }
+    }
+
+    /** Runs a recommended command, which must succeed unless it names what else is in the way. */
+    private void typeHint(String command) {
+        CommandResult result = cluster.run(command);
+        boolean isAnyPaused = cluster.nodes().stream().anyMatch(cluster.kvctl.cluster()::isPaused);
+        if (!(isAnyPaused && result.err().contains("resume all"))
+                && !(cluster.hasBrokenLinks() && result.err().contains("Check the network"))) {
+            result.assertSuccess();
         }
     }
 
@@ -293,7 +316,11 @@ class DiagnosisTruthTest {
             String causes = String.join("\n", cluster.kvctl.describeDiagnosis().causes());
             cluster.transcript.append(causes).append('\n');
             for (MatchResult undo : UNDO.matcher(causes).results().toList()) {
-                cluster.run(undo.group(1));
+                // An earlier command may have healed the same fault.
+                if (cluster.kvctl.describeDiagnosis().causes().stream()
+                        .anyMatch(cause -> cause.endsWith(undo.group()))) {
+                    typeHint(undo.group(1));
+                }
             }
         }
         cluster.kvctl.cluster().runFor(BrokenCluster.SETTLE_MS);

@@ -70,6 +70,23 @@ final class Promises {
         }
     }
 
+    /** Checks the column {@code without_quorum} of a command that has ended or paused one node. */
+    void checkLostMajorities(JsonNode row) {
+        int nodeId = map.nodeId(row.get("node").asText());
+        for (ShardMap.Group group : map.dataGroups()) {
+            boolean isListed = row.get("without_quorum").toString().contains('"' + group.name() + '"');
+            boolean isDecided =
+                    group.nodeIds().contains(nodeId) && !cluster.hasTimingFaults() && !cluster.hasMovedReplicas();
+            for (int shard : restingShardsOf(group.groupId())) {
+                if (isListed || isDecided) {
+                    assertThat(probe.failedGets().contains(shard))
+                            .as("gets fail in %s after %s", group.name(), row)
+                            .isEqualTo(isListed);
+                }
+            }
+        }
+    }
+
     /** Returns the shards that belong or move to the groups that a text names, or all shards if it is null. */
     private List<Integer> shardsOf(@Nullable String groups) {
         return IntStream.range(0, map.shardGroups().length)
@@ -89,6 +106,15 @@ final class Promises {
                 checkCanLose("the JSON", groupId, group.get("can_lose").asInt());
                 assertThat(group.get("can_lose").asInt() >= 0).as("%s", group).isEqualTo(state.equals("available"));
             }
+        }
+        if (!cluster.hasTimingFaults() && status.get("writable").asBoolean()) {
+            assertThat(probe.failedPuts())
+                    .as("failed puts in a writable cluster")
+                    .isEmpty();
+        } else if (status.get("impaired_shards").get("unknown").isEmpty()) {
+            assertThat(status.get("writable").asBoolean())
+                    .as("writable")
+                    .isEqualTo(probe.failedPuts().isEmpty());
         }
         List<Integer> listed = new ArrayList<>();
         status.get("impaired_shards")

@@ -103,7 +103,7 @@ final class TerminalViews {
         for (NodeDiagnosis node : diagnosis.nodes()) {
             String subject = "\\w+ (nodes|links|disk) " + node.name();
             String state = switch (node.condition()) {
-                case DOWN -> " (was killed|is down)";
+                case DOWN -> " (was killed|was stopped|has crashed|is down)";
                 case UNKNOWN -> " (rejects|does not respond to) this client";
                 default -> " is " + node.condition().word();
             };

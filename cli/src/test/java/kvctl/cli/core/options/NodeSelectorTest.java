@@ -8,9 +8,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.SplittableRandom;
-import kvctl.cluster.process.OutageImpact;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
@@ -228,18 +226,7 @@ class NodeSelectorTest {
     }
 
     @Test
-    void outageImpactListsLostQuorums() {
-        Set<String> all = Set.of("n1", "n2", "n3", "n4", "n5");
-        assertThat(OutageImpact.groupsLosingQuorum(FIVE_NODES, survey, Set.of("n2"), all))
-                .isEmpty();
-        assertThat(OutageImpact.groupsLosingQuorum(FIVE_NODES, survey, Set.of("n3"), Set.of("n1", "n2", "n3", "n5")))
-                .containsExactly("g2");
-        assertThat(OutageImpact.groupsLosingQuorum(FIVE_NODES, survey, all, all))
-                .containsExactly("controller", "g1", "g2");
-    }
-
-    @Test
-    void removedGroupIsIgnoredBySelectorsAndOutageImpact() {
+    void removedGroupIsIgnoredBySelectors() {
         Survey later = new Survey(survey.answers(), shardMapWithGroups(groupsWithG1ReplacedByG3()));
         assertThatThrownBy(() -> selectUsingSelector(
                         new NodeSelector(
@@ -247,9 +234,6 @@ class NodeSelectorTest {
                         "leader(g1)"))
                 .hasMessage("There is no group 'g1'.")
                 .satisfies(e -> assertThat(((UserException) e).hint()).startsWith("groups: controller, g2, g3;"));
-        Set<String> all = Set.of("n1", "n2", "n3", "n4", "n5");
-        assertThat(OutageImpact.groupsLosingQuorum(FIVE_NODES, later, Set.of("n1", "n2"), all))
-                .containsExactly("controller");
     }
 
     private static List<ShardMap.Group> groupsWithG1ReplacedByG3() {

@@ -98,7 +98,7 @@ export function describeAvailability({map, shards, groups, controller, hasLoad})
     const kindOf = text => text?.split(' for ')[0]; // Groups lose their leaders at slightly different times.
     const count = shards.filter(shard => kindOf(shard.server?.note) === kindOf(note)).length;
     const isLeaderless = kindOf(note) === 'no leader';
-    return [count === shards.length && note !== 'unknown' ? note : `${count} of ${formatCount(shards.length, 'shard')}: ${kindOf(note)}`, isLeaderless, !isLeaderless];
+    return [count === shards.length && isLeaderless ? note : `${count} of ${formatCount(shards.length, 'shard')}: ${kindOf(note)}`, isLeaderless, !isLeaderless];
   }
   if (!groups.every(group => group.isKnown) || !hasLoad && shards.some(shard => shard.target)) { // One node cannot tell.
     return [`${formatCount(shards.length, 'shard')} · configuration ${map.number}`, false];

@@ -4,6 +4,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.IntPredicate;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
@@ -87,6 +88,25 @@ public record GroupDiagnosis(
         Map<Integer, NodeReport> reports = new TreeMap<>();
         statuses.forEach(status -> reports.put(status.nodeId(), NodeReport.of(status)));
         return of(group, reports, Network.of(map, reports, faults));
+    }
+
+    /** Diagnoses a group as it would be if only the selected members were running, each with a complete log. */
+    public static GroupDiagnosis assuming(ShardMap.Group group, IntPredicate isRunning, Network network) {
+        NodeReport follower = NodeReport.ofUnresponsive(NodeCondition.DOWN)
+                .withCondition(NodeCondition.UP, Map.of(group.groupId(), NodeReport.Replica.FOLLOWER));
+        Map<Integer, NodeReport> reports = new TreeMap<>();
+        group.nodeIds().stream().filter(isRunning::test).forEach(id -> reports.put(id, follower));
+        return of(group, reports, network);
+    }
+
+    /** Returns whether the selected members would be a majority if all links worked. */
+    public static boolean isMajority(ShardMap.Group group, IntPredicate isRunning) {
+        return assuming(group, isRunning, Network.ofRules(List.of())).hasMajority();
+    }
+
+    /** Returns whether a majority of the members is known to be connected, whether or not it has space. */
+    public boolean hasMajority() {
+        return leaderId != 0 || connected.size() >= MajorityCalculation.majorityOf(members);
     }
 
     public String name() {

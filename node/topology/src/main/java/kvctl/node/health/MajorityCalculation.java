@@ -48,7 +48,11 @@ final class MajorityCalculation {
         this.isVoterListKnown = reported != null;
         this.members = reported != null ? reported : leader == null ? group.nodeIds() : inferVoters(leader);
         // A leader in term 0 was not elected, and needs no majority. A Redis master that runs as a program is one.
-        this.quorum = leader != null && leader.term() == 0 ? 1 : members.size() / 2 + 1;
+        this.quorum = leader != null && leader.term() == 0 ? 1 : majorityOf(members);
+    }
+
+    static int majorityOf(List<Integer> voters) {
+        return voters.size() / 2 + 1;
     }
 
     /** Finds the leader. A leader that could not be asked is known from its followers. */

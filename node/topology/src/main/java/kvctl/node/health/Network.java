@@ -53,6 +53,11 @@ public final class Network {
         return new Network(rulesOf(faults), brokenLinks);
     }
 
+    /** Returns a network in which nothing but the given rules affects the links. */
+    public static Network ofRules(Collection<Fault> rules) {
+        return new Network(rules, Set.of());
+    }
+
     private static List<Fault> rulesOf(Collection<FaultStatus> faults) {
         return faults.stream()
                 .filter(fault -> !fault.id().equals(FaultEffect.SLOW_MOTION_ID))

@@ -44,6 +44,9 @@ public record NodeReport(
             implements Voice {
         public static final long UNKNOWN_INDEX = -1;
 
+        /** The replica that a prediction assumes on a node that is about to start, or to join a group. */
+        public static final Replica FOLLOWER = new Replica(Role.FOLLOWER.word(), 0, 0, UNKNOWN_INDEX, List.of());
+
         boolean hasRecentReplyFrom(int nodeId) {
             return followers.stream().anyMatch(peer -> peer.nodeId() == nodeId && peer.alive());
         }

@@ -3,23 +3,43 @@ package kvctl.cli.command.launch;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.util.Collection;
 import java.util.List;
 import kvctl.cli.command.certs.NodeSecurityCheck;
+import kvctl.cli.core.options.TopologyFiles;
+import kvctl.cli.core.shell.ClusterDiagnoser;
 import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.InitialTopologyFactory;
 import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.LocalNodeVerifier;
+import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.NodeStartupCoordinator;
+import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
+import kvctl.node.topology.TopologyException;
 import kvctl.text.Durations;
 import org.jspecify.annotations.Nullable;
 
-/** Starts, stops and restarts nodes of an existing local cluster, reusing their data directories and ports. */
-public record LocalNodeStarter(Shell shell, ClusterDir dir, Topology topology) {
+/** The node processes of an existing local cluster. Started nodes reuse their data directories and ports. */
+public record LocalNodeProcesses(Shell shell, ClusterDir dir, Topology topology) implements NodeProcesses {
     private static final long DEFAULT_START_TIMEOUT_MS = 30_000;
+
+    public static LocalNodeProcesses of(Shell shell, ClusterDir dir) {
+        return new LocalNodeProcesses(shell, dir, readTopology(dir));
+    }
+
+    public static Topology readTopology(ClusterDir dir) {
+        try {
+            return StoredTopology.read(dir);
+        } catch (TopologyException e) {
+            throw TopologyFiles.toConfigError(e);
+        }
+    }
 
     /**
      * Returns how long to wait for nodes to start: the value of {@code --wait} if given, or else the larger of 30
@@ -36,6 +56,7 @@ public record LocalNodeStarter(Shell shell, ClusterDir dir, Topology topology) {
      * launched the cluster is still alive, the new processes exit when it does. A node counts as started once it
      * responds; anything that keeps it from reaching the leaders of its groups is reported as a note, not as an error.
      */
+    @Override
     public void start(List<Topology.Node> nodes, long waitMs) throws IOException {
         NodeStartupCoordinator boot = launchWithoutWaiting(nodes, new StartupProgressPrinter(shell));
         if (waitMs > 0 && boot.awaitReady(waitMs, shell::isCancelled)) {
@@ -113,15 +134,11 @@ public record LocalNodeStarter(Shell shell, ClusterDir dir, Topology topology) {
         return initial;
     }
 
-    /** An action that runs during a restart, after the nodes have stopped and before they start again. */
-    public interface WhileStoppedAction {
-        void run() throws IOException;
-    }
-
     /**
      * Gracefully stops those of the given nodes that are running, runs {@code whileStopped}, and then starts all the
      * given nodes together. No node is stopped if the certificate or the tokens of one are unusable.
      */
+    @Override
     public void restart(List<Topology.Node> nodes, WhileStoppedAction whileStopped, long waitMs) throws IOException {
         NodeSecurityCheck.run(dir, topology, nodes);
         stop(new NodeProcessManager(dir).filterAlive(nodeNames(nodes)));
@@ -134,11 +151,70 @@ public record LocalNodeStarter(Shell shell, ClusterDir dir, Topology topology) {
         start(nodes, waitMs);
     }
 
-    public void stop(List<String> names) throws IOException {
-        List<String> killed = new NodeProcessManager(dir).stop(names, NodeProcessManager.STOP_TIMEOUT_MS);
+    @Override
+    public void stop(Collection<String> names) throws IOException {
+        List<String> killed = new NodeProcessManager(dir).stop(List.copyOf(names), NodeProcessManager.STOP_TIMEOUT_MS);
         if (!killed.isEmpty()) {
             shell.console().printErr(String.join(", ", killed) + " did not stop in time and had to be killed.");
         }
+    }
+
+    @Override
+    public void kill(Collection<String> nodes) throws IOException {
+        new NodeProcessManager(dir).kill(List.copyOf(nodes));
+    }
+
+    @Override
+    public void pause(Collection<String> nodes) throws IOException {
+        for (String node : nodes) {
+            new NodeProcessManager(dir).pause(node);
+        }
+    }
+
+    @Override
+    public void resume(Collection<String> nodes) throws IOException {
+        for (String node : nodes) {
+            new NodeProcessManager(dir).resume(node);
+        }
+    }
+
+    @Override
+    public NodeRun.State stateOf(String node) {
+        return dir.state(node);
+    }
+
+    @Override
+    public long pid(String node) {
+        return new NodeProcessManager(dir).pid(node);
+    }
+
+    @Override
+    public Survey pollRunningNodes(long timeoutMs) {
+        return Survey.of(
+                dir,
+                dir.endpoints().nodes().stream()
+                        .filter(node -> stateOf(node.name()) == NodeRun.State.RUNNING)
+                        .toList(),
+                timeoutMs);
+    }
+
+    @Override
+    public KvClient openClient() {
+        return LocalNodeVerifier.clientBuilder(dir)
+                .name("kvctl")
+                .giveUpWhenAllRefuse(true)
+                .logging(false)
+                .build();
+    }
+
+    @Override
+    public ClusterDiagnoser diagnoser() {
+        return ClusterDiagnoser.of(dir);
+    }
+
+    @Override
+    public <T> T withLock(ClusterLock.LockedAction<T> action) throws IOException {
+        return ClusterLock.withLock(shell, dir, action);
     }
 
     private static List<String> nodeNames(List<Topology.Node> nodes) {

@@ -1,0 +1,81 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import kvctl.TestSet;
+import kvctl.cli.BlockedCommands;
+import kvctl.text.ExitCode;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Runs those of the {@link BlockedCommands} that need real processes. Only the soak set runs all of them. */
+final class BlockedCommandsIT {
+
+    /** Far above every bound that the commands are given, and below their default limits. */
+    private static final long MAX_DURATION_S = 28;
+
+    private KvctlRunner kvctl;
+
+    static Stream<Arguments> cases() {
+        return !TestSet.IS_SOAK
+                ? Stream.of(Arguments.of("isolate n3", "node replace n3"))
+                : BlockedCommands.SITUATIONS.stream()
+                        .flatMap(situation -> BlockedCommands.REAL.stream().map(line -> Arguments.of(situation, line)));
+    }
+
+    @BeforeEach
+    void startCluster(@TempDir Path home) throws Exception {
+        kvctl = new KvctlRunner(home);
+        Path topology = Files.writeString(
+                home.resolve("t.yaml"),
+                "cluster: demo\nnodes: 4\ngroups: {g1: [n1, n2, n3], g2: [n2, n3, n4]}\nbase_port: "
+                        + kvctl.basePort());
+        kvctl.startCluster("-f", topology.toString());
+    }
+
+    @AfterEach
+    void stopCluster() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @ParameterizedTest
+    @MethodSource("cases")
+    void commandEndsWithinItsBound(String situation, String line) throws Exception {
+        for (String command : BlockedCommands.split("checkpoint save a; " + situation + "; put k 1; wait writable")) {
+            kvctl.run("-e", command).assertSuccess();
+        }
+        assertThat(kvctl.run("status").err()).contains("undo: ");
+        String bounded = line + (BlockedCommands.commandOf(line).hasMaxWait() ? " --max-wait 3s" : "");
+
+        KvctlRunner.RunningCommand running = kvctl.startCommand("--timeout", "2s", "-e", bounded);
+
+        try {
+            assertThat(running.process().waitFor(MAX_DURATION_S, TimeUnit.SECONDS))
+                    .as(running::readStderr)
+                    .isTrue();
+            assertThat(running.awaitExit().code()).as(running::readStderr).isNotEqualTo(ExitCode.INTERNAL.code());
+        } finally {
+            running.process().destroyForcibly();
+        }
+    }
+
+    @Test
+    void statusReportsHowLongTheGroupsHaveHadNoLeader() throws Exception {
+        kvctl.run("delay", "all", "30s").assertSuccess();
+
+        await().atMost(1, TimeUnit.MINUTES)
+                .untilAsserted(
+                        () -> assertThat(kvctl.run("status", "-o", "table").out())
+                                .containsPattern("g1 and g2 have had no leader for \\d+ s"));
+    }
+}
