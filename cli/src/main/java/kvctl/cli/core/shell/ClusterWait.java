@@ -1,12 +1,11 @@
 package kvctl.cli.core.shell;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import kvctl.cli.core.diagnosis.Cause;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
@@ -189,9 +188,10 @@ public final class ClusterWait {
 
     /** Returns the error for a wait that has ended early. Its hint lists the obstacles, and then the next step. */
     public UserException failure(ExitCode code, String message, String nextStep) {
-        return new UserException(
-                code,
-                message,
-                Stream.concat(obstacles.stream(), Stream.of(nextStep)).collect(Collectors.joining("\n")));
+        List<String> hints = new ArrayList<>(obstacles);
+        if (obstacles.isEmpty() || !nextStep.equals("kvctl status")) { // It would only repeat the obstacles.
+            hints.add(nextStep);
+        }
+        return new UserException(code, message, String.join("\n", hints));
     }
 }
