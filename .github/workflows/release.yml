@@ -27,6 +27,7 @@ jobs:
           cp cli/testkit/pom.xml target/release/testkit.pom
           cd target/release
           sha256sum kvctl > kvctl.sha256
+          sha256sum kvctl.jar > kvctl.jar.sha256
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes ./*
         working-directory: target/release
         env:

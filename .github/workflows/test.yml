@@ -75,9 +75,9 @@ jobs:
           distribution: temurin
           java-version: 17
           cache: maven
-      - name: Run a session on real nodes
+      - name: Run a session on real nodes, the launcher and the REPL
         run: >-
-          mvn -B verify -pl cli -am "-Dkvctl.tests=soak" "-Dtest=None" "-Dit.test=PortableSessionIT"
+          mvn -B verify -pl cli -am "-Dkvctl.tests=soak" "-Dtest=None" "-Dit.test=PortableSessionIT,WindowsIT"
           "-Dsurefire.failIfNoSpecifiedTests=false" "-Dfailsafe.failIfNoSpecifiedTests=false"
       - name: Run the storage tests
         run: mvn -B test -pl storage -am "-Dtest=kvctl/storage/**/*Test" "-Dsurefire.failIfNoSpecifiedTests=false"

@@ -16,7 +16,8 @@ import java.util.zip.GZIPOutputStream;
 
 /**
  * Bundles the web UI and the simulated clusters into one self-contained HTML file. The build runs this class from
- * source in the module's directory: {@code java OneFile.java CORE.js OUT.html}.
+ * source in the module's directory: {@code java OneFile.java CORE.js OUT.html}. Java 17 then reads this file in the
+ * system's code page, so it must be ASCII.
  */
 final class OneFile {
     private static final Path WEB_UI_DIR = Path.of("src/main/resources/kvctl/cli/ui/web");
@@ -51,7 +52,7 @@ final class OneFile {
                 Files.readString(LESSON_DIR.resolve("lessons.txt")) + "\n" + Files.readString(LESSON_DIR.resolve("sharding-lessons.txt")),
                 encodeImports(files));
         String[] parts = html.split("<link rel=\"stylesheet\".*\n<script.*");
-        byte[] page = (parts[0] + head + parts[1].replace("id=\"state\">", "id=\"state\">The nodes are starting …")).getBytes(UTF_8);
+        byte[] page = (parts[0] + head + parts[1].replace("id=\"state\">", "id=\"state\">The nodes are starting \u2026")).getBytes(UTF_8);
         if (page.length > MAX_PAGE_BYTES) {
             throw new IOException("the page has " + page.length + " bytes, at most " + MAX_PAGE_BYTES + " are allowed");
         }
@@ -63,7 +64,7 @@ final class OneFile {
         Map<String, Path> files = new TreeMap<>();
         for (Path directory : new Path[] {VISUALIZATION_DIR, WEB_UI_DIR, SIMULATOR_DIR}) {
             try (Stream<Path> found = Files.walk(directory)) {
-                found.forEach(file -> files.put(directory.relativize(file).toString(), file));
+                found.forEach(file -> files.put(toUrlPath(directory.relativize(file)), file));
             }
         }
         files.keySet().removeIf(name -> name.startsWith("programs/")); // The simulation runs no external programs.
@@ -77,11 +78,15 @@ final class OneFile {
             if (name.endsWith(".js")) {
                 // A data: URL cannot resolve relative imports, so use bare module names.
                 String text = RELATIVE_IMPORT.matcher(Files.readString(files.get(name)))
-                        .replaceAll(match -> "'" + Path.of(name).resolveSibling(match.group(1)).normalize() + "'");
+                        .replaceAll(match -> "'" + toUrlPath(Path.of(name).resolveSibling(match.group(1)).normalize()) + "'");
                 imports.add("\"" + name + "\": \"data:text/javascript;charset=utf-8;base64," + base64(text.getBytes(UTF_8)) + "\"");
             }
         }
         return imports.toString();
+    }
+
+    private static String toUrlPath(Path path) {
+        return path.toString().replace('\\', '/');
     }
 
     private static byte[] gzip(byte[] bytes) throws IOException {

@@ -26,9 +26,8 @@ public final class Main {
 
     public static void main(String[] args) {
         Locale.setDefault(Locale.ROOT); // Other programs parse the output, so it must not depend on the locale.
-        if (OperatingSystem.IS_WINDOWS && !System.getProperty("os.arch").contains("64")) {
-            System.err.println("On Windows, kvctl needs a 64-bit Java.");
-            Runtime.getRuntime().halt(ExitCode.CONFIG.code());
+        if (OperatingSystem.IS_WINDOWS) {
+            requireNativeCalls();
         }
         JvmDnsCache.shortenBeforeFirstLookup();
         useEpollSelectorProvider();
@@ -43,6 +42,21 @@ public final class Main {
             SignalDispatcher.finishCommand();
         }
         SignalDispatcher.exit(code);
+    }
+
+    private static void requireNativeCalls() {
+        String problem = "On Windows, kvctl needs a 64-bit Java.";
+        try {
+            if (System.getProperty("os.arch").contains("64")) {
+                Platform.CURRENT.isTerminal(0);
+                return;
+            }
+        } catch (LinkageError e) {
+            problem = "kvctl can't load its native library from " + Platform.CURRENT.nativeLibraryDir()
+                    + ". Set TMP to a directory with an ASCII name, in which you may create and run programs.";
+        }
+        System.err.println(problem);
+        Runtime.getRuntime().halt(ExitCode.CONFIG.code());
     }
 
     /**

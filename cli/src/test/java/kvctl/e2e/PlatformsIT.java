@@ -61,12 +61,13 @@ final class PlatformsIT {
         try {
             run(temp, List.of("wineserver", "-p60"));
             run(temp, List.of("wine", "wineboot", "--init"));
-            for (String name : List.of("cli/target", "storage/src", "examples")) {
+            for (String name : List.of("cli/target", "cli/src", "node/src", "storage/src", "examples")) {
                 Files.createDirectories(drive.resolve(name).getParent());
                 Files.createSymbolicLink(
                         drive.resolve(name), Path.of("..", name).toRealPath());
             }
-            assertAllPassed(runUnderWine(drive.resolve("cli"), "none", PortableSessionIT.class.getName()));
+            assertAllPassed(runUnderWine(
+                    drive.resolve("cli"), "none", PortableSessionIT.class.getName(), WindowsIT.class.getName()));
             if (IS_SOAK) {
                 assertAllPassed(runUnderWine(drive.resolve("storage"), "ci|soak", "kvctl.storage"));
             }
@@ -77,11 +78,11 @@ final class PlatformsIT {
         }
     }
 
-    private String runUnderWine(Path directory, String excludedTags, String tests) throws Exception {
+    private String runUnderWine(Path directory, String excludedTags, String... tests) throws Exception {
         List<String> command =
                 new ArrayList<>(List.of("wine", WINDOWS_JAVA.toString(), "-DexcludedTags=" + excludedTags));
         command.addAll(launcherArguments("Z:", ";"));
-        command.add(tests);
+        command.addAll(List.of(tests));
         return run(directory, command);
     }
 

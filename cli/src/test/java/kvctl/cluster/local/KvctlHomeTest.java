@@ -45,7 +45,7 @@ class KvctlHomeTest {
         try {
             assertThat(KvctlHome.locate(Map.of())).isEqualTo(Path.of("/.local/state/kvctl"));
             assertThat(KvctlHome.hintForError(KvctlHome.locate(Map.of()), new AccessDeniedException("/.local")))
-                    .startsWith("KVCTL_HOME=DIR");
+                    .startsWith("the environment variable KVCTL_HOME");
         } finally {
             System.setProperty("user.home", originalHome);
         }
@@ -54,7 +54,7 @@ class KvctlHomeTest {
     @Test
     void fullDiskHintNamesHomeDirectory() {
         assertThat(KvctlHome.hintForError(dir, new IOException("No space left on device")))
-                .contains(dir.toString(), "KVCTL_HOME=DIR");
+                .contains(dir.toString(), "the environment variable KVCTL_HOME");
     }
 
     @Test
@@ -67,10 +67,12 @@ class KvctlHomeTest {
                 "Stale file handle",
                 "File too large")) {
             IOException error = new IOException(text);
-            assertThat(KvctlHome.hintForError(dir, error)).as(text).contains(dir.toString(), "KVCTL_HOME=DIR");
+            assertThat(KvctlHome.hintForError(dir, error))
+                    .as(text)
+                    .contains(dir.toString(), "the environment variable KVCTL_HOME");
             IOException named = KvctlHome.withFile(error, dir.resolve("lock"));
             assertThat(named).hasMessageContaining(dir.toString()).hasMessageContaining(text);
-            assertThat(KvctlHome.hintForError(dir, named)).as(text).contains("KVCTL_HOME=DIR");
+            assertThat(KvctlHome.hintForError(dir, named)).as(text).contains("the environment variable KVCTL_HOME");
         }
     }
 

@@ -59,7 +59,8 @@ public final class KvctlHome {
             // The error of a failed write does not say which file was being written.
             String text = String.valueOf(error.getMessage());
             return text.matches(NO_SPACE_PATTERN) || text.matches(FILE_SYSTEM_FAILURE_PATTERN)
-                    ? "clusters and history are stored in " + home + "; KVCTL_HOME=DIR stores them in another directory"
+                    ? "clusters and history are stored in " + home
+                            + "; the environment variable KVCTL_HOME stores them in another directory"
                     : null;
         }
         Path file = Path.of(fileError.getFile());
@@ -69,14 +70,14 @@ public final class KvctlHome {
         String reason = String.valueOf(fileError.getReason());
         if (reason.matches(NO_SPACE_PATTERN)) {
             return "free some space in " + home
-                    + "; or KVCTL_HOME=DIR stores clusters and history in another directory";
+                    + "; or the environment variable KVCTL_HOME stores clusters and history in another directory";
         } else if (reason.contains("No locks")) {
-            return "kvctl needs a file system with locks; KVCTL_HOME=DIR stores clusters and history in another"
+            return "kvctl needs a file system with locks; the environment variable KVCTL_HOME stores clusters and history in another"
                     + " directory, such as one on a local disk";
         }
         String ownershipHint = error instanceof AccessDeniedException ? chownHint(home, file) : null;
         return ownershipHint == null
-                ? "KVCTL_HOME=DIR stores clusters and history in another directory"
+                ? "the environment variable KVCTL_HOME stores clusters and history in another directory"
                 : ownershipHint;
     }
 

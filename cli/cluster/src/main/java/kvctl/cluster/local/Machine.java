@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Properties;
-import kvctl.cluster.platform.Platform;
+import kvctl.platform.HostName;
 import kvctl.platform.ProcFileSystem;
 
 /**
@@ -18,7 +18,7 @@ import kvctl.platform.ProcFileSystem;
 record Machine(String hostName, String id, String bootId, String pidNamespace) {
     static Machine current() {
         return new Machine(
-                Platform.CURRENT.readHostName(),
+                HostName.read(),
                 readOrEmpty("/etc/machine-id"),
                 ProcFileSystem.read("sys/kernel/random/boot_id").strip(),
                 ProcFileSystem.readLink("self/ns/pid"));

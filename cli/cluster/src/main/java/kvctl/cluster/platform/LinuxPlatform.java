@@ -48,11 +48,6 @@ final class LinuxPlatform extends PosixPlatform {
     }
 
     @Override
-    public String readHostName() {
-        return ProcFileSystem.read("sys/kernel/hostname").strip();
-    }
-
-    @Override
     String newSessionScript() {
         return "command -v setsid >/dev/null && exec setsid \"$@\"; " + super.newSessionScript();
     }

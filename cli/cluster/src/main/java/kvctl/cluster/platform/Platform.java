@@ -4,6 +4,7 @@ import java.io.FileDescriptor;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import kvctl.platform.OperatingSystem;
@@ -50,9 +51,6 @@ public interface Platform {
 
     /** Returns the arguments of a process, or empty if it has exited or belongs to another user. */
     Optional<String[]> readCommandLine(long pid);
-
-    /** Returns the host name without {@code InetAddress}, whose DNS lookup can take seconds. */
-    String readHostName();
 
     /** Returns the time of the last boot in milliseconds since the epoch, or 0 if it is unknown. */
     long readBootTimeMs();
@@ -121,6 +119,14 @@ public interface Platform {
     /** Makes the terminal accept UTF-8 and escape sequences, and returns its width, or 0 if that is unknown. */
     default int openConsole() {
         return 0;
+    }
+
+    /** Makes Ctrl-C send an interrupt, instead of a character, until the line editor takes over the terminal again. */
+    default void enableInterruptKey() {}
+
+    /** Returns the directory into which libraries should extract their native code. */
+    default Path nativeLibraryDir() {
+        return Path.of(System.getProperty("java.io.tmpdir"));
     }
 
     /** Restores the console, and releases whatever would delay the exit of this JVM. */

@@ -75,15 +75,6 @@ public class PosixPlatform implements Platform {
     }
 
     @Override
-    public String readHostName() {
-        try {
-            return readOutput("uname", "-n");
-        } catch (IOException e) {
-            return "";
-        }
-    }
-
-    @Override
     public long readBootTimeMs() {
         return ProcessHandle.of(1).map(init -> ProcessId.of(init).startMs()).orElse(0L);
     }

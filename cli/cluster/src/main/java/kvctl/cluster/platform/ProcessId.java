@@ -3,6 +3,7 @@ package kvctl.cluster.platform;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import kvctl.platform.OperatingSystem;
 import kvctl.platform.ProcFileSystem;
@@ -19,6 +20,8 @@ public record ProcessId(long pid, long startMs, String startId) {
      * process may differ by about a second. Windows gets none, because it is exact and reuses pids at once.
      */
     private static final long START_TOLERANCE_MS = 1_500;
+
+    private static final int MAX_LISTING_ATTEMPTS = 20;
 
     /** The state of a process. A zombie counts as gone. */
     public enum State {
@@ -55,8 +58,26 @@ public record ProcessId(long pid, long startMs, String startId) {
     /** Returns the process, followed by its descendants if they are requested, or nothing if it has exited. */
     List<ProcessHandle> findHandles(boolean withDescendants) {
         return findHandle().stream()
-                .flatMap(root -> Stream.concat(Stream.of(root), withDescendants ? root.descendants() : Stream.empty()))
+                .flatMap(root ->
+                        Stream.concat(Stream.of(root), withDescendants ? listDescendants(root) : Stream.empty()))
                 .toList();
+    }
+
+    public static Stream<ProcessHandle> listDescendants(ProcessHandle process) {
+        return list(process::descendants);
+    }
+
+    /** Repeats a listing that fails, as one does on macOS if processes start in the meantime (JDK-8339487). */
+    public static Stream<ProcessHandle> list(Supplier<Stream<ProcessHandle>> listing) {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                return listing.get();
+            } catch (RuntimeException e) {
+                if (attempt == MAX_LISTING_ATTEMPTS) {
+                    throw e;
+                }
+            }
+        }
     }
 
     public void terminate() {

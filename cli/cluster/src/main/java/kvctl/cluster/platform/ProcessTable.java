@@ -54,7 +54,7 @@ final class ProcessTable {
         if (ProcFileSystem.IS_AVAILABLE) {
             addDescendants(members, value, list(), entry -> false);
         } else {
-            members.addAll(members.stream().flatMap(ProcessHandle::descendants).toList());
+            members.addAll(members.stream().flatMap(ProcessId::listDescendants).toList());
         }
     }
 

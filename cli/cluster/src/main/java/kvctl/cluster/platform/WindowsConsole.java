@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 final class WindowsConsole extends InputStream {
     private static final int STD_INPUT_HANDLE = -10;
     private static final int CP_UTF8 = 65001;
+    private static final int ENABLE_PROCESSED_INPUT = 1;
     private static final int ENABLE_VIRTUAL_TERMINAL_PROCESSING = 4;
     private static final char CTRL_Z = 26;
 
@@ -44,6 +45,14 @@ final class WindowsConsole extends InputStream {
         Win32.call("SetConsoleOutputCP", CP_UTF8);
         short[] info = new short[11]; // The window's left and right columns are at the indexes 5 and 7.
         return Win32.call("GetConsoleScreenBufferInfo", handle(1), info) == 0 ? 0 : info[7] - info[5] + 1;
+    }
+
+    /** Without this mode, Ctrl-C is an ordinary key, and a line ends with a carriage return alone. */
+    static void enableProcessedInput() {
+        IntByReference mode = new IntByReference();
+        if (Win32.call("GetConsoleMode", handle(0), mode) != 0) {
+            Win32.call("SetConsoleMode", handle(0), mode.getValue() | ENABLE_PROCESSED_INPUT);
+        }
     }
 
     static void restore() {

@@ -3,13 +3,30 @@ package kvctl.cluster.platform;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.Charset;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 
 /** The platform for 64-bit Windows. A process and its descendants take the place of a process group. */
 final class WindowsPlatform implements Platform {
+
+    /**
+     * Avoids a temporary directory whose name is not in the system's code page, from which the JVM cannot load a library.
+     * In the system's own directory, users have no access to each other's files.
+     */
+    WindowsPlatform() {
+        String temp = System.getProperty("java.io.tmpdir");
+        boolean isUsable = Charset.forName(System.getProperty("sun.jnu.encoding"))
+                        .newEncoder()
+                        .canEncode(temp)
+                && new File(temp).isDirectory();
+        if (!isUsable && System.getProperty("jna.tmpdir") == null) {
+            System.setProperty("jna.tmpdir", System.getenv("SystemRoot") + "\\Temp");
+        }
+    }
+
     @Override
     public ProcessId.State readState(long pid) {
         return Win32.isSuspended(pid) ? ProcessId.State.PAUSED : ProcessId.State.RUNNING;
@@ -23,11 +40,6 @@ final class WindowsPlatform implements Platform {
                 .filter(executable -> executable.endsWith("\\java.exe"))
                 .map(executable ->
                         WindowsCommandLine.split(Win32.readCommandLine(pid)).toArray(String[]::new));
-    }
-
-    @Override
-    public String readHostName() {
-        return Objects.requireNonNullElse(System.getenv("COMPUTERNAME"), "");
     }
 
     @Override
@@ -145,6 +157,16 @@ final class WindowsPlatform implements Platform {
     @Override
     public int openConsole() {
         return WindowsConsole.open();
+    }
+
+    @Override
+    public void enableInterruptKey() {
+        WindowsConsole.enableProcessedInput();
+    }
+
+    @Override
+    public Path nativeLibraryDir() {
+        return Path.of(System.getProperty("jna.tmpdir", System.getProperty("java.io.tmpdir")));
     }
 
     @Override

@@ -241,7 +241,9 @@ public final class CdsArchive {
             repl.outputWriter().append(SESSION_END).close();
             awaitExit(repl);
         } finally {
-            List<ProcessId> nodes = repl.descendants().map(ProcessId::of).toList();
+            List<ProcessId> nodes = ProcessId.listDescendants(repl.toHandle())
+                    .map(ProcessId::of)
+                    .toList();
             killAndAwaitExit(repl);
             nodes.forEach(ProcessId::kill);
         }

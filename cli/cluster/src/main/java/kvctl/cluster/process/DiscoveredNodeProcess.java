@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Optional;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.platform.PosixPlatform;
+import kvctl.cluster.platform.ProcessId;
 
 /**
  * A node process found by its command line. It may be an orphan that no run file refers to.
@@ -18,7 +19,7 @@ public record DiscoveredNodeProcess(long pid, Path dataDir) {
     /** Returns all node processes of the current user on this machine. */
     public static List<DiscoveredNodeProcess> findAll() {
         List<DiscoveredNodeProcess> found = new ArrayList<>();
-        ProcessHandle.allProcesses()
+        ProcessId.list(ProcessHandle::allProcesses)
                 .forEach(handle -> ProcessRef.commandLine(handle.pid())
                         .flatMap(DiscoveredNodeProcess::parseDataDirArgument)
                         .filter(dir -> ProcessRef.of(handle.pid())

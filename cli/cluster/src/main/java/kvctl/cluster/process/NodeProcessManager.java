@@ -11,6 +11,7 @@ import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.platform.ProcessId;
 import kvctl.cluster.view.Poll;
 import kvctl.node.topology.Topology;
 
@@ -201,7 +202,7 @@ public final class NodeProcessManager {
         program.signalGroup(name);
         if (program.life() != ProcessRef.Life.GONE) {
             List<ProcessRef> descendants = ProcessHandle.of(program.pid()).stream()
-                    .flatMap(ProcessHandle::descendants)
+                    .flatMap(ProcessId::listDescendants)
                     .flatMap(descendant -> ProcessRef.of(descendant.pid()).stream())
                     .toList();
             for (ProcessRef descendant : descendants) {

@@ -12,6 +12,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -178,7 +179,11 @@ final class CertsCommand implements Callable<Integer> {
             printNextRotationSteps(tokenStep, caStep);
         } else if (isFirstRun) {
             printSetupInstructions(
-                    topology.service(), topologyDir.relativize(certsDir).toString());
+                    topology.service(),
+                    (Objects.equals(topologyDir.getRoot(), certsDir.getRoot())
+                                    ? topologyDir.relativize(certsDir)
+                                    : certsDir)
+                            .toString());
         } else if (!written.isEmpty()) {
             shell.printInfo(
                     "next  copy the new files to the nodes and clients that need them, and restart those nodes one by one");

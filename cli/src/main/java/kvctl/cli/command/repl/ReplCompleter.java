@@ -485,7 +485,7 @@ public final class ReplCompleter implements Completer {
             candidates.add(new Candidate("~/", "~/", FILES_GROUP, null, null, null, false));
             return;
         }
-        int slash = partial.lastIndexOf('/');
+        int slash = Math.max(partial.lastIndexOf('/'), partial.lastIndexOf(File.separatorChar));
         String prefix = slash < 0 ? "" : partial.substring(0, slash + 1);
         File[] found = new File(prefix.isEmpty() ? "." : TildeExpansion.expandPath(shell, prefix)).listFiles();
         if (found == null) {

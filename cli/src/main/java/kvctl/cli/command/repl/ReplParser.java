@@ -5,6 +5,7 @@ import java.util.List;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandReader;
 import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.platform.OperatingSystem;
 import org.jline.reader.CompletingParsedLine;
 import org.jline.reader.EOFError;
 import org.jline.reader.ParsedLine;
@@ -47,7 +48,10 @@ final class ReplParser implements Parser {
         CompletionLine(String line, int cursor) {
             this.line = line;
             this.cursor = cursor;
-            CommandReader.ParsedCommand typed = parseLastCommand(line.substring(0, cursor));
+            String head = line.substring(0, cursor);
+            // A Windows path after an open double quote is completed in single quotes, where backslashes are literal.
+            CommandReader.ParsedCommand typed = parseLastCommand(
+                    OperatingSystem.IS_WINDOWS ? head.replaceFirst(" \"([^\"' ][^\"']*)$", " '$1") : head);
             int length = typed.text().length();
             List<Tokenizer.Token> tokens = typed.text()
                             .strip()

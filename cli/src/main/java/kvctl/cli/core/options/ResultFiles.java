@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.platform.OperatingSystem;
 import kvctl.platform.PlatformFiles;
 import kvctl.protocol.SymbolicLinks;
 import kvctl.text.FileErrorMessages;
@@ -46,7 +47,11 @@ public final class ResultFiles {
             boolean missing = directory != null && !Files.exists(directory);
             throw UserException.usage(
                     formatWriteError(file, e),
-                    missing ? "mkdir -p " + CliText.quoteForHint(directory.toString()) : null);
+                    missing
+                            ? OperatingSystem.IS_WINDOWS
+                                    ? "mkdir \"" + directory + "\""
+                                    : "mkdir -p " + CliText.quoteForHint(directory.toString())
+                            : null);
         }
     }
 

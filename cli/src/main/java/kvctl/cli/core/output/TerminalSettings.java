@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.EnumSet;
 import java.util.List;
+import kvctl.cluster.platform.Platform;
 import kvctl.platform.OperatingSystem;
 import kvctl.platform.PlatformFiles;
 import org.jline.terminal.Attributes;
@@ -62,6 +63,7 @@ public final class TerminalSettings implements AutoCloseable {
                     EnumSet.of(Attributes.LocalFlag.ECHO, Attributes.LocalFlag.ICANON, Attributes.LocalFlag.ISIG),
                     true);
             terminal.setAttributes(attributes);
+            Platform.CURRENT.enableInterruptKey(); // JLine applies ISIG only with its native signal handlers.
         }
     }
 
@@ -70,7 +72,7 @@ public final class TerminalSettings implements AutoCloseable {
      * the library to a file, and hardened systems forbid execution in /tmp.
      */
     private static boolean configureNativeLibraryDir(Path home) {
-        for (Path dir : List.of(Path.of(System.getProperty("java.io.tmpdir")), home)) {
+        for (Path dir : List.of(Platform.CURRENT.nativeLibraryDir(), home)) {
             try {
                 Path file = Files.createTempFile(dir, "kvctl", "");
                 try {

@@ -12,6 +12,7 @@ import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.program.process.CallerEnvironment;
 import kvctl.cluster.platform.Platform;
+import kvctl.cluster.platform.ProcessId;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
@@ -80,7 +81,8 @@ public final class CommandLineExecutor {
             return shell.errorReporter().report(UserException.usage("Cannot run sh: " + e.getMessage() + ".", null));
         }
         SignalDispatcher.Registration terminateOnSignal = SignalDispatcher.on(SignalDispatcher.Event.TERMINATE, () -> {
-            List<ProcessHandle> descendants = process.descendants().toList();
+            List<ProcessHandle> descendants =
+                    ProcessId.listDescendants(process.toHandle()).toList();
             process.toHandle().destroy();
             descendants.forEach(ProcessHandle::destroy);
         });

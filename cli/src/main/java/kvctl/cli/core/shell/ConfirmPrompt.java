@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.TerminalSettings;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jline.reader.EndOfFileException;
@@ -67,6 +68,8 @@ public final class ConfirmPrompt {
             } catch (EndOfFileException | IOError e) {
                 shell.throwIfCancelled(); // SIGHUP accompanies the closing of the terminal.
                 return null;
+            } finally {
+                TerminalSettings.releaseInput(terminal);
             }
         });
     }

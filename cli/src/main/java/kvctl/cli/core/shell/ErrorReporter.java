@@ -15,6 +15,7 @@ import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.output.LargeValues;
 import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.syntax.ShellHints;
+import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.KvException;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.platform.OperatingSystem;
@@ -176,7 +177,7 @@ public final class ErrorReporter {
             return new UserException(
                     ExitCode.USAGE,
                     "'" + error.getInput() + "' is not a valid file name: " + error.getReason() + ".",
-                    null,
+                    error.getInput().chars().anyMatch(Character::isISOControl) ? Tokenizer.BACKSLASH_HINT : null,
                     error);
         }
         return new UserException(

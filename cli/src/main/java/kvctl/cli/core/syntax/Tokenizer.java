@@ -34,6 +34,8 @@ public final class Tokenizer {
      */
     private static final int MAX_TOKEN_CHARS = 2 * Limits.MAX_VALUE_BYTES;
 
+    public static final String BACKSLASH_HINT = "put a path with backslashes in single quotes";
+
     private static final int MAX_TOKENS = 250_000;
     private static final String CODE_FENCE = "```";
     private static final String TYPOGRAPHIC_QUOTES =
@@ -370,7 +372,10 @@ public final class Tokenizer {
                 return readHexEscape(4);
             }
             default -> {
-                setError("unknown escape \\" + kind + " (known: \\n \\t \\r \\0 \\\\ \\\" \\xHH \\uHHHH)", position);
+                setError(
+                        "unknown escape \\" + kind + " (known: \\n \\t \\r \\0 \\\\ \\\" \\xHH \\uHHHH); "
+                                + BACKSLASH_HINT,
+                        position);
                 return false;
             }
         }
@@ -384,7 +389,9 @@ public final class Tokenizer {
             int index = position + 2 + i;
             int digit = index < source.length() ? Character.digit(source.charAt(index), 16) : -1;
             if (digit < 0 || source.charAt(index) > 'f') {
-                setError("\\" + source.charAt(position + 1) + " needs " + digits + " hex digits", position);
+                setError(
+                        "\\" + source.charAt(position + 1) + " needs " + digits + " hex digits; " + BACKSLASH_HINT,
+                        position);
                 return false;
             }
             value = value * 16 + digit;

@@ -4,6 +4,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
+import kvctl.cluster.platform.ProcessId;
 import kvctl.platform.ProcFileSystem;
 import kvctl.protocol.ListeningSocket;
 
@@ -21,7 +22,7 @@ final class PortProbe {
         if (exposed.isEmpty() || exposed.containsValue(assignedPort)) {
             return exposed.isEmpty() ? Optional.empty() : Optional.of(assignedPort);
         }
-        return Stream.concat(Stream.of(process.toHandle()), process.descendants())
+        return Stream.concat(Stream.of(process.toHandle()), ProcessId.listDescendants(process.toHandle()))
                 .flatMap(each -> ProcFileSystem.listOpenFiles(each.pid()).stream())
                 .filter(file -> file.startsWith("socket:["))
                 .map(socket -> exposed.get(socket.replaceAll("\\D", "")))

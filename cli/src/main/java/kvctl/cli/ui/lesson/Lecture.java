@@ -16,6 +16,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.process.LocalNodes;
 import kvctl.node.topology.Topology;
+import kvctl.platform.OperatingSystem;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -124,7 +125,8 @@ public final class Lecture implements AutoCloseable {
                     "kvctl cluster up "
                             + (isProgramCluster
                                     ? "--name demo"
-                                    : "--program 'examples/programs/mistakes.py 3 {data}'"));
+                                    : "--program '" + (OperatingSystem.IS_WINDOWS ? "python " : "")
+                                            + "examples/programs/mistakes.py 3 {data}'"));
         }
         return Lesson.findByName(lessons, name);
     }

@@ -10,6 +10,8 @@ import java.util.zip.GZIPOutputStream;
 import kvctl.cli.TestConsole;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests {@code check FILE} on histories recorded by other tools. These tests need no cluster. */
@@ -131,6 +133,7 @@ final class CheckFileTest {
     }
 
     @Test
+    @EnabledOnOs(value = OS.LINUX, disabledReason = "needs /dev/full")
     void printsVerdictEvenIfReportCannotBeWritten() {
         kv.setInput(HISTORY_STARTING_AT_ZERO);
         assertThat(kv.run("check", "-", "--initial", "0", "--report", "/dev/full"))
