@@ -254,6 +254,13 @@
       </plugin>
       <plugin>
         <artifactId>maven-antrun-plugin</artifactId>
+        <dependencies>
+          <dependency>
+            <groupId>org.ow2.asm</groupId>
+            <artifactId>asm</artifactId>
+            <version>9.9</version>
+          </dependency>
+        </dependencies>
         <executions>
           <execution>
             <!-- Bundles the in-browser simulator into a single HTML file, which is also included in the jar. -->
@@ -310,6 +317,8 @@
               <target>
                 <exec executable="${java.home}/bin/java" failonerror="true">
                   <arg value="-XX:TieredStopAtLevel=1"/>
+                  <arg value="-cp"/>
+                  <arg path="${toString:maven.plugin.classpath}${path.separator}${info.picocli:picocli:jar}"/>
                   <arg file="${project.basedir}/src/main/launcher/Join.java"/>
                   <arg file="${project.basedir}/src/main/launcher/kvctl.sh"/>
                   <arg file="${project.build.directory}/kvctl.jar"/>

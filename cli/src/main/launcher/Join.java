@@ -3,9 +3,18 @@ import static java.nio.ByteOrder.LITTLE_ENDIAN;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileTime;
+import java.util.zip.CRC32;
+import org.objectweb.asm.ClassReader;
+import org.objectweb.asm.ClassWriter;
+import org.objectweb.asm.Opcodes;
 
 /**
  * Concatenates a shell script and a jar into one executable file that is valid as both. The build runs this class from
@@ -19,8 +28,13 @@ final class Join {
     private Join() {}
 
     public static void main(String[] args) throws IOException {
-        byte[] script = Files.readAllBytes(Path.of(args[0]));
+        raisePicocliClassVersion(Path.of(args[1]));
         ByteBuffer zip = ByteBuffer.wrap(Files.readAllBytes(Path.of(args[1]))).order(LITTLE_ENDIAN);
+        CRC32 checksum = new CRC32();
+        checksum.update(zip.array());
+        byte[] script = Files.readString(Path.of(args[0]))
+                .replace("_kv_build=00000000", "_kv_build=%08x".formatted(checksum.getValue()))
+                .getBytes(StandardCharsets.UTF_8);
         shiftOffsets(zip, script.length);
         Path target = Path.of(args[2]);
         Path temp = Path.of(args[2] + ".tmp");
@@ -33,6 +47,20 @@ final class Join {
         }
         // Replace the file by renaming, so that running processes can keep reading the old one.
         Files.move(temp, target, StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    /** Adds stack maps to picocli's Java 5 classes, which the JVM would otherwise verify at each start, even from an archive. */
+    private static void raisePicocliClassVersion(Path jar) throws IOException {
+        try (FileSystem zip = FileSystems.newFileSystem(jar);
+                DirectoryStream<Path> classes = Files.newDirectoryStream(zip.getPath("picocli"), "*.class")) {
+            for (Path file : classes) {
+                FileTime modified = Files.getLastModifiedTime(file);
+                byte[] code = ByteBuffer.wrap(Files.readAllBytes(file)).putInt(4, Opcodes.V1_8).array();
+                ClassWriter writer = new ClassWriter(ClassWriter.COMPUTE_FRAMES);
+                new ClassReader(code).accept(writer, 0);
+                Files.setLastModifiedTime(Files.write(file, writer.toByteArray()), modified);
+            }
+        }
     }
 
     private static void shiftOffsets(ByteBuffer zip, int shift) throws IOException {

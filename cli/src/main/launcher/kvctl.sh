@@ -7,6 +7,7 @@
 # Assigning to a variable that the caller has exported would change it for every program that kvctl starts. The names of
 # this script's variables therefore begin with _kv_, and any other variable is passed to save_variable first.
 _kv_min_java=17
+_kv_build=00000000 # The build inserts the checksum of the jar.
 
 # The standard locations, as patterns separated by colons. install.sh evaluates the lines that assign this variable.
 _kv_standard_javas="/usr/lib/jvm/*/bin/java:/opt/java/*/bin/java:${HOME:-/root}/.sdkman/candidates/java/current/bin/java"
@@ -199,7 +200,8 @@ if [ "${1:-} ${2:-}" = "node run" ]; then
   esac
 fi
 
-# Use the CDS archive that `kvctl setup` created for this jar and Java version. An archive older than the jar is stale.
+# Use the CDS archive that `kvctl setup` created for this build and Java version. The JVM rejects it if the jar has
+# been touched since, and would then start more slowly than without it.
 case $_kv_self in
   /*) _kv_jar=$_kv_self ;;
   *) _kv_jar=$PWD/$_kv_self ;;
@@ -217,7 +219,7 @@ if [ "${1:-}" = node ] || { [ $_kv_archive = command ] && [ "$_kv_release" -ge 2
 else
   set -- -cp "$_kv_self" kvctl.cli.Main "$@"
 fi
-_kv_archive=${XDG_CACHE_HOME:-${HOME:-}/.cache}/kvctl$_kv_jar/$_kv_archive-$_kv_full_version.jsa
+_kv_archive=${XDG_CACHE_HOME:-${HOME:-}/.cache}/kvctl$_kv_jar/$_kv_archive-$_kv_full_version-$_kv_build.jsa
 [ "$_kv_archive" -nt "$_kv_jar" ] || _kv_archive=
 
 # The JVM suspends its threads with SIGUSR2, and crashes if another process sends it. Make it use SIGVTALRM instead.

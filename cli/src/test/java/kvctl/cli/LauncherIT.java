@@ -19,6 +19,7 @@ import java.util.concurrent.FutureTask;
 import java.util.jar.Attributes;
 import java.util.jar.JarFile;
 import java.util.stream.Stream;
+import kvctl.cluster.process.CdsArchive;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -84,11 +85,10 @@ final class LauncherIT {
 
     @Test
     void mismatchedCdsArchiveIsSilentlyIgnored() throws Exception {
-        Path jar = Path.of("/").relativize(COMMAND.toAbsolutePath());
-        Path archives = Files.createDirectories(home.resolve("kvctl").resolve(jar));
-        String version = System.getProperty("java.version");
-        for (String name : List.of("data-", "command-")) {
-            Files.writeString(archives.resolve(name + version + ".jsa"), "of another jar");
+        CdsArchive archives = new CdsArchive(Map.of("XDG_CACHE_HOME", home.toString()), COMMAND.toAbsolutePath());
+        Files.createDirectories(archives.cliArchivePath().getParent());
+        for (Path archive : List.of(archives.singleKeyCommandArchivePath(), archives.cliArchivePath())) {
+            Files.writeString(archive, "of another jar");
         }
         Map<String, String> env = Map.of("KVCTL_JAVA", JAVA, "XDG_CACHE_HOME", home.toString());
         ProcessResult get = run(env, COMMAND.toString(), "get", "a");

@@ -186,7 +186,8 @@ final class SecurityIT {
         assertThat(kvctl.run("status").assertSuccess().out()).doesNotContain("n4");
         ClusterDir dir = kvctl.clusterDir("demo");
         assertThat(dir.endpoints().node("n4")).isNull();
-        assertThat(DiscoveredNodeProcess.findByDataDir(dir.dataDir("n4"))).isEmpty();
+        assertThat(DiscoveredNodeProcess.findAll())
+                .noneMatch(process -> process.dataDir().equals(dir.dataDir("n4")));
         assertThat(List.of(dir.dataDir("n4"), temp.resolve("certs/n4.pem"), temp.resolve("certs/n4-key.pem")))
                 .noneMatch(Files::exists);
     }

@@ -16,7 +16,7 @@ final class WindowsConsoleSession implements AutoCloseable {
 
     static final String CTRL_C = "\3";
 
-    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final Duration TIMEOUT = Duration.ofSeconds(25);
     private static final int CREATE_NO_WINDOW = 0x0800_0000;
     private static final int READ_AND_WRITE = 0xC000_0000;
     private static final int LEFT_CTRL_PRESSED = 8;
@@ -85,10 +85,10 @@ final class WindowsConsoleSession implements AutoCloseable {
 
     @Override
     public void close() {
+        call("FreeConsole"); // The end of a console terminates the processes that are attached to it.
+        call("SetConsoleCtrlHandler", null, 0);
         process.descendants().forEach(ProcessHandle::destroyForcibly);
         process.destroyForcibly();
         process.onExit().join();
-        call("FreeConsole");
-        call("SetConsoleCtrlHandler", null, 0);
     }
 }

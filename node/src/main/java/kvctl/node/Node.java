@@ -5,7 +5,6 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.ExecutorService;
@@ -32,6 +31,7 @@ import kvctl.node.server.Server;
 import kvctl.node.topology.KeyVersionFloor;
 import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
+import kvctl.platform.SystemRandom;
 import kvctl.protocol.CertificateChains;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.Tls;
@@ -175,11 +175,12 @@ public final class Node {
         long nowMs = MonotonicClock.nowMs();
         ProcessMetrics processMetrics =
                 new ProcessMetrics(dataDirectory, backgroundExecutor, nowMs, faults::activeFaultIds);
-        SplittableRandom random = new SplittableRandom(new SecureRandom().nextLong());
+        SplittableRandom random = new SplittableRandom(SystemRandom.nextLong());
         NodeCore.Dependencies dependencies =
                 new NodeCore.Dependencies(storage, peers, random, processMetrics::snapshot, memory);
         NodeCore core = new NodeCore(topology, node.id(), dependencies, nowMs);
         core.setMinKeyVersionAfterRestore(versionFloor);
+        core.enableEagerFirstElection();
         Server server = new Server(self, inbox, core::shardMap, memory, stallMs, onFatalError)
                 .withOpenFileLimit(maxFiles)
                 .withFaultRegistry(faults)

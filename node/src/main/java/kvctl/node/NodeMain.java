@@ -49,8 +49,6 @@ public final class NodeMain {
     public static int run(NodeArguments args) {
         CompletableFuture<Void> storageClasses = CompletableFuture.runAsync(Storage::preload);
         speedUpNettyStartup();
-        // Cache DNS results only briefly, because a restarted container keeps its host name but gets a new address.
-        JvmDnsCache.shorten();
         Node node;
         SystemdNotifier notifier;
         try {
@@ -107,6 +105,10 @@ public final class NodeMain {
      */
     private static Node.StartupConfig loadStartupConfig(NodeArguments args) {
         Topology topology = args.loadTopology();
+        if (!topology.nodes().stream().allMatch(node -> node.host().equals(Topology.DEFAULT_HOST))) {
+            // Cache DNS results only briefly, because a restarted container keeps its host name but gets a new address.
+            JvmDnsCache.shorten();
+        }
         Node.StartupConfig config = args.toStartupConfig(topology);
         String problem = BindSafetyCheck.findReachabilityProblem(topology, config.bindNode());
         if (problem == null && !args.insecure()) {

@@ -1,14 +1,10 @@
 package kvctl.client;
 
-import java.io.FileInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
-import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
-import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -21,7 +17,7 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import kvctl.net.HostResolver;
 import kvctl.net.IpAddresses;
-import kvctl.platform.OperatingSystem;
+import kvctl.platform.SystemRandom;
 import kvctl.protocol.Hello;
 import org.jspecify.annotations.Nullable;
 
@@ -36,7 +32,7 @@ final class SocketTransport implements Transport {
     private final ConcurrentLinkedQueue<Runnable> tasks = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean selecting = new AtomicBoolean();
     private final AtomicLong handshakeNs = new AtomicLong();
-    private final RandomGenerator random = new SplittableRandom(generateSeed());
+    private final RandomGenerator random = new SplittableRandom(SystemRandom.nextLong());
     private final List<SocketLink> linksToFlush = new ArrayList<>();
     private final Thread thread = new Thread(this::runEventLoop, "kvctl-client");
     private final @Nullable TlsEngineFactory tls;
@@ -62,21 +58,6 @@ final class SocketTransport implements Transport {
     SocketTransport(@Nullable TlsEngineFactory tls, @Nullable HostResolver resolver) {
         this.tls = tls;
         this.resolver = resolver;
-    }
-
-    /**
-     * Returns an unpredictable seed, which is needed because session ids are derived from it. Prefers
-     * {@code /dev/urandom}, because {@code SecureRandom} is slow to initialize.
-     */
-    private static long generateSeed() {
-        if (OperatingSystem.IS_WINDOWS) {
-            return new SecureRandom().nextLong(); // Any user could create C:\dev.
-        }
-        try (InputStream device = new FileInputStream("/dev/urandom")) {
-            return ByteBuffer.wrap(device.readNBytes(Long.BYTES)).getLong();
-        } catch (IOException | BufferUnderflowException noDevice) {
-            return new SecureRandom().nextLong();
-        }
     }
 
     /**

@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.StringTokenizer;
 import kvctl.platform.ProcFileSystem;
 import org.jspecify.annotations.Nullable;
 
@@ -46,7 +47,7 @@ public record ListeningSocket(String address, long userId, String inode) {
      */
     public static List<ListeningSocket> findListeners(int port) {
         List<ListeningSocket> all = new ArrayList<>();
-        String suffix = String.format(Locale.ROOT, ":%04X", port);
+        String suffix = ":" + toHex(port, 4);
         for (Path table : List.of(TCP4_TABLE, TCP6_TABLE)) {
             try {
                 for (String line : Files.readAllLines(table, StandardCharsets.US_ASCII)) {
@@ -92,7 +93,11 @@ public record ListeningSocket(String address, long userId, String inode) {
      * with {@code suffix}, which selects the port.
      */
     private static @Nullable ListeningSocket parseSocketTableLine(String line, String suffix) {
-        String[] fields = line.strip().split("\\s+");
+        StringTokenizer tokens = new StringTokenizer(line);
+        String[] fields = new String[tokens.countTokens()];
+        for (int i = 0; i < fields.length; i++) {
+            fields[i] = tokens.nextToken();
+        }
         return fields.length > 9 && fields[1].endsWith(suffix) && fields[3].equals(STATE_LISTEN)
                 ? new ListeningSocket(
                         fields[1].substring(0, fields[1].length() - suffix.length()),
@@ -107,7 +112,7 @@ public record ListeningSocket(String address, long userId, String inode) {
      * to produce a whole table and a program may open many connections at once.
      */
     private static @Nullable ListeningSocket findExactListener(String hexAddress, int port) {
-        String suffix = String.format(Locale.ROOT, ":%04X", port);
+        String suffix = ":" + toHex(port, 4);
         for (Path table : List.of(TCP6_TABLE, TCP4_TABLE)) {
             try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), READ_BUFFER_BYTES)) {
                 readSocketTableLine(in); // Skip the header line of the socket table.
@@ -179,8 +184,13 @@ public record ListeningSocket(String address, long userId, String inode) {
         StringBuilder digits = new StringBuilder();
         for (int i = 0; i < address.length; i++) {
             // The kernel prints each 32-bit word in little-endian order.
-            digits.append(String.format(Locale.ROOT, "%02X", address[i / 4 * 4 + 3 - i % 4]));
+            digits.append(toHex(address[i / 4 * 4 + 3 - i % 4] & 0xff, 2));
         }
         return digits.toString();
+    }
+
+    /** Formats a number without {@code String.format}, which is slow to initialize. */
+    private static String toHex(int value, int digits) {
+        return Integer.toHexString(value | (1 << (4 * digits))).substring(1).toUpperCase(Locale.ROOT);
     }
 }

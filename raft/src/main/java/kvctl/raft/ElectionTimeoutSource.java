@@ -37,4 +37,27 @@ public interface ElectionTimeoutSource {
             }
         };
     }
+
+    /**
+     * Returns a source with which one replica of a new group campaigns almost at once. Its timeout doubles until it
+     * reaches the usual one, because the peers may not have created their replicas yet.
+     *
+     * @param electionMs the minimum timeout of a group that has had an election; only shorter ones are changed
+     */
+    static ElectionTimeoutSource createEager(ElectionTimeoutSource usual, int electionMs) {
+        return new ElectionTimeoutSource() {
+            private int eagerMs = 10;
+
+            @Override
+            public int nextTimeoutMs(int minMs, int maxMs) {
+                return minMs < electionMs && eagerMs < minMs ? eagerMs : usual.nextTimeoutMs(minMs, maxMs);
+            }
+
+            @Override
+            public void rerandomize() {
+                eagerMs = Math.min(2 * eagerMs, electionMs);
+                usual.rerandomize();
+            }
+        };
+    }
 }

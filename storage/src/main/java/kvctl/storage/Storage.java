@@ -7,7 +7,6 @@ import static kvctl.storage.wal.RecordCodec.GROUP_ROW;
 import static kvctl.storage.wal.RecordCodec.IDENTITY_KEY;
 
 import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -15,6 +14,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
+import kvctl.platform.SystemRandom;
 import kvctl.raft.HardState;
 import kvctl.raft.Invariant;
 import kvctl.raft.Members;
@@ -134,7 +134,7 @@ public final class Storage implements RaftStore {
             Path dir, StorageIdentity identity, StorageConfig config, DataDirectory directory) {
         try {
             Storage storage = new Storage(dir.toString(), config, directory.storageBackend(), directory);
-            storage.initialize(directory.hardStateFile(), identity, new SecureRandom().nextLong());
+            storage.initialize(directory.hardStateFile(), identity, SystemRandom.nextLong());
             return storage;
         } catch (RuntimeException e) {
             directory.close();

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,6 +42,7 @@ class CdsArchiveTest {
                 .isFalse();
         Files.setLastModifiedTime(jar, FileTime.fromMillis(System.currentTimeMillis() + 60_000));
         assertThat(archive.buildInBackground()).as("the jar has changed").isTrue();
+        assertThat(archive.buildInBackground()).as("its date is in the future").isFalse();
 
         Path file = Files.writeString(temp.resolve("file"), "no folder can be made in it");
         assertThat(new CdsArchive(Map.of("XDG_CACHE_HOME", file.toString()), jar).buildInBackground())
@@ -52,6 +54,20 @@ class CdsArchiveTest {
         Map<String, String> env = Map.of("XDG_CACHE_HOME", temp.toString());
         Path node = new CdsArchive(env, Path.of("/opt/a b/kvctl")).nodeArchivePath();
         assertThat(node.getParent()).isEqualTo(temp.resolve("kvctl/opt/a b/kvctl"));
-        assertThat(node.getFileName().toString()).isEqualTo("node-" + System.getProperty("java.version") + ".jsa");
+        assertThat(node.getFileName().toString()).startsWith("node-" + System.getProperty("java.version"));
+    }
+
+    @Test
+    void archiveOfAnotherBuildWithTheSameSizeAndDateIsNotUsed() throws IOException {
+        Map<String, String> env = Map.of("XDG_CACHE_HOME", temp.resolve("cache").toString());
+        Path jar = temp.resolve("kvctl");
+        for (String build : List.of("11111111", "22222222")) {
+            Files.setLastModifiedTime(Files.writeString(jar, "_kv_build=" + build + " #"), FileTime.fromMillis(1_000));
+            CdsArchive archive = new CdsArchive(env, jar);
+            assertThat(archive.jvmFlagForNodeArchive()).isEmpty();
+            Files.createDirectories(archive.nodeArchivePath().getParent());
+            Files.writeString(archive.nodeArchivePath(), "archive");
+            assertThat(archive.jvmFlagForNodeArchive()).isPresent();
+        }
     }
 }

@@ -239,6 +239,14 @@ public final class NodeCore {
         router.keyVersionFloorEnforcer().setMinKeyVersion(floor);
     }
 
+    /**
+     * Lets the lowest member of each initial group campaign at once, if all nodes share a machine. Simulations keep the
+     * random timeouts, which explore more first elections.
+     */
+    public void enableEagerFirstElection() {
+        replicaManager.enableEagerFirstElection();
+    }
+
     /** Changes the poll interval of automatic placement, for use in simulations. An interval of 0 turns it off. */
     public void setPlacementIntervalMs(long intervalMs) {
         placement.setIntervalMs(intervalMs);

@@ -78,6 +78,8 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
      */
     private final @Nullable ElectionTimeoutSource sharedJitter;
 
+    private boolean isFirstElectionEager;
+
     private final TreeMap<Integer, KvStateMachine> machines = new TreeMap<>();
 
     /** The groups whose local replica still runs although the map does not list it. */
@@ -377,13 +379,18 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
             machine = kv;
         }
         RandomGenerator groupRandom = random.split();
-        raft.addGroup(
-                groupId,
-                raftConfig(initialNodeIds),
-                machine,
-                groupRandom,
-                sharedJitter == null ? groupRandom::nextInt : sharedJitter,
-                nowMs);
+        ElectionTimeoutSource jitter = sharedJitter == null ? groupRandom::nextInt : sharedJitter;
+        if (isFirstElectionEager
+                && sharedJitter != null
+                && initialMap.group(groupId) != null
+                && initialNodeIds.stream().allMatch(id -> id >= self.id())) {
+            jitter = ElectionTimeoutSource.createEager(jitter, self.settings().electionMs());
+        }
+        raft.addGroup(groupId, raftConfig(initialNodeIds), machine, groupRandom, jitter, nowMs);
+    }
+
+    void enableEagerFirstElection() {
+        isFirstElectionEager = true;
     }
 
     private static byte[] encodeDeletion(int groupId, ShardMap map) {

@@ -1,7 +1,6 @@
 package kvctl.node.gateway;
 
 import io.netty.channel.EventLoop;
-import java.security.SecureRandom;
 import java.util.SplittableRandom;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledFuture;
@@ -14,6 +13,7 @@ import kvctl.net.ScanBufferLimit;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.node.server.Server;
+import kvctl.platform.SystemRandom;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Tls;
 import org.jspecify.annotations.Nullable;
@@ -34,7 +34,7 @@ final class EmbeddedClientTransport implements Transport, ScanBufferLimit {
     private final String localAddress;
     private final long maxLocalResponseBytes;
     private final long requestTimeoutMs;
-    private final RandomGenerator random = new SplittableRandom(new SecureRandom().nextLong());
+    private final RandomGenerator random = new SplittableRandom(SystemRandom.nextLong());
     private Runnable wakeUpTask;
     private Consumer<Throwable> failureHandler;
     private long wakeAtMs = Long.MAX_VALUE;

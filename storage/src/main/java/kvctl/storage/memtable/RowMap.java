@@ -5,12 +5,12 @@ import com.dynatrace.hash4j.hashing.Hashing;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
-import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import kvctl.platform.SystemRandom;
 import kvctl.storage.engine.Tombstone;
 
 /**
@@ -49,7 +49,7 @@ final class RowMap {
     private static final VarHandle INT = MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.nativeOrder());
 
     /** The hash has a random seed, so that clients cannot choose colliding keys. It affects no result. */
-    private static final Hasher64 HASHER = Hashing.komihash5_0(new SecureRandom().nextLong());
+    private static final Hasher64 HASHER = Hashing.komihash5_0(SystemRandom.nextLong());
 
     private final ChunkPool pool;
     private final List<byte[]> chunks = new ArrayList<>(List.of(new byte[FIRST_CHUNK_BYTES]));

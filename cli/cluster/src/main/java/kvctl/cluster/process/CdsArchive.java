@@ -1,12 +1,15 @@
 package kvctl.cluster.process;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashSet;
@@ -34,14 +37,17 @@ import kvctl.platform.PlatformFiles;
  * the work, and several JVMs share its pages. An archive is valid only for the jar and Java version that it was built
  * with and is ignored otherwise.
  *
- * <p>The archives are stored as CACHE/kvctl/PATH-OF-THE-JAR/{node,command,data}-JAVA.jsa, so that the launcher script
- * prepended to the jar can find them without starting a JVM. An archive is used only if it is newer than the jar,
- * because a JVM starts more slowly with a mismatched archive than with none.
+ * <p>The archives are stored as CACHE/kvctl/PATH-OF-THE-JAR/{node,command,data}-JAVA-BUILD.jsa, so that the launcher script
+ * prepended to the jar can find them without starting a JVM. The build's identity is in the name, because the JVM
+ * compares only the jar's size and date. An archive must also be newer than the jar, because a JVM starts more slowly
+ * with an archive that it rejects than with none.
  */
 public final class CdsArchive {
     private static final long POLL_INTERVAL_MS = 25;
     private static final long NODE_READY_TIMEOUT_MS = 60_000;
     private static final long CHILD_EXIT_TIMEOUT_MS = 120_000;
+    private static final int SCRIPT_HEADER_BYTES = 2_048;
+    private static final String BUILD_ID_PREFIX = "_kv_build=";
 
     /** The first Java version that can load classes from an archive in an already linked state. */
     private static final int MIN_AOT_LINKING_VERSION = 24;
@@ -104,6 +110,7 @@ public final class CdsArchive {
 
     private final Path dir;
     private final Path jar;
+    private final String buildId;
 
     public CdsArchive(Map<String, String> env, Path jar) {
         this.jar = jar;
@@ -115,6 +122,20 @@ public final class CdsArchive {
                 ? Path.of(env.get("LOCALAPPDATA"), "kvctl", "cache")
                 : base.resolve("kvctl");
         this.dir = root.resolve(jar.getRoot().relativize(jar));
+        this.buildId = readBuildId(jar);
+    }
+
+    /** Returns the checksum in the launcher script or, for a plain jar, its size, which is all that kvctl.cmd can read. */
+    private static String readBuildId(Path jar) {
+        try (InputStream in = Files.newInputStream(jar)) {
+            String script = new String(in.readNBytes(SCRIPT_HEADER_BYTES), StandardCharsets.ISO_8859_1);
+            int at = script.indexOf(BUILD_ID_PREFIX);
+            return at < 0
+                    ? Long.toString(Files.size(jar))
+                    : script.substring(at + BUILD_ID_PREFIX.length(), script.indexOf(' ', at));
+        } catch (IOException e) {
+            return "unknown";
+        }
     }
 
     public Path nodeArchivePath() {
@@ -123,7 +144,7 @@ public final class CdsArchive {
 
     public Path cliArchivePath() {
         // kvctl.cmd does not know the Java version.
-        return OperatingSystem.IS_WINDOWS ? dir.resolve("command.jsa") : archivePath("command");
+        return OperatingSystem.IS_WINDOWS ? dir.resolve("command-" + buildId + ".jsa") : archivePath("command");
     }
 
     /**
@@ -135,7 +156,7 @@ public final class CdsArchive {
     }
 
     private Path archivePath(String kind) {
-        return dir.resolve(kind + "-" + System.getProperty("java.version") + ".jsa");
+        return dir.resolve(kind + "-" + System.getProperty("java.version") + "-" + buildId + ".jsa");
     }
 
     /**
@@ -155,6 +176,25 @@ public final class CdsArchive {
                 && isNewerThanJar(nodeArchivePath());
     }
 
+    /** The jar's date may be in the future, if it comes from a machine with another clock or time zone. */
+    private void makeNewerThanJar(Path file) throws IOException {
+        if (!isNewerThanJar(file)) {
+            Files.setLastModifiedTime(
+                    file,
+                    FileTime.from(Files.getLastModifiedTime(jar).toInstant().plusSeconds(2)));
+        }
+    }
+
+    private void deleteFilesOfOtherBuilds() throws IOException {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(dir, "{*.jsa,tried-*}")) {
+            for (Path file : files) {
+                if (!file.getFileName().toString().contains("-" + buildId)) {
+                    file.toFile().delete(); // On Windows, this fails while a node still uses the archive.
+                }
+            }
+        }
+    }
+
     private boolean isNewerThanJar(Path file) {
         try {
             return Files.getLastModifiedTime(file).compareTo(Files.getLastModifiedTime(jar)) > 0;
@@ -171,7 +211,7 @@ public final class CdsArchive {
      * @return whether a build was started
      */
     public boolean buildInBackground() {
-        Path attemptMarker = dir.resolve("tried-" + System.getProperty("java.version"));
+        Path attemptMarker = dir.resolve("tried-" + System.getProperty("java.version") + "-" + buildId);
         if (areAllArchivesUpToDate() || isNewerThanJar(attemptMarker)) {
             return false;
         }
@@ -179,6 +219,7 @@ public final class CdsArchive {
             ClusterDir.createDirectories(dir);
             PlatformFiles.delete(attemptMarker);
             Files.createFile(attemptMarker); // If several commands race to create the marker file, only one succeeds.
+            makeNewerThanJar(attemptMarker);
             Platform.CURRENT
                     .isolate(Platform.Isolation.BACKGROUND, List.of(javaExecutable(), "-jar", jar.toString(), "setup"))
                     .directory(dir.toFile())
@@ -209,6 +250,7 @@ public final class CdsArchive {
             String link =
                     Runtime.version().feature() < MIN_AOT_LINKING_VERSION ? "-Xshare:dump" : "-XX:+AOTClassLinking";
             dumpArchive(dataList, singleKeyCommandArchivePath(), temp, "-XX:+UseG1GC", "-Xmx128m", link);
+            deleteFilesOfOtherBuilds();
         } finally {
             ClusterDir.deleteTree(temp);
         }
@@ -323,6 +365,7 @@ public final class CdsArchive {
         try {
             runJvm(temp, args.toArray(String[]::new));
             tempArchive.toFile().setWritable(true); // Windows could not replace a read-only archive later.
+            makeNewerThanJar(tempArchive);
             PlatformFiles.rename(tempArchive, archive);
         } finally {
             PlatformFiles.delete(tempArchive);

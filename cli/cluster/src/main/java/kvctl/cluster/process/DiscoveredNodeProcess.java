@@ -29,13 +29,6 @@ public record DiscoveredNodeProcess(long pid, Path dataDir) {
         return found;
     }
 
-    /** Returns the node process that was started with the given data directory, if any. */
-    public static Optional<DiscoveredNodeProcess> findByDataDir(Path dataDir) {
-        return findAll().stream()
-                .filter(found -> found.dataDir().equals(dataDir))
-                .findFirst();
-    }
-
     /**
      * Returns the value of {@code --data} in a command line of the form
      * {@code ... -jar kvctl node run ... --data DIR ...}, or empty for any other command line.

@@ -37,6 +37,7 @@ import org.jspecify.annotations.Nullable;
 /** Starts local nodes in parallel and waits until they are ready to serve requests. */
 public final class NodeStartupCoordinator {
     private static final long POLL_INTERVAL_MS = 25;
+    private static final long POLL_INTERVAL_PER_NODE_MS = 8;
     private static final int STATUS_TIMEOUT_MS = 300;
     private static final Duration LIST_FAULTS_TIMEOUT = Duration.ofSeconds(1);
     private static final int TAIL_LINES = 10;
@@ -162,14 +163,14 @@ public final class NodeStartupCoordinator {
 
     private boolean pollUntil(Predicate<Survey> isDone, long waitMs, BooleanSupplier cancelled) throws IOException {
         Endpoints endpoints = dir.endpoints();
+        List<Topology.Node> notListening = new ArrayList<>(processes.keySet());
         Poll.CheckedSupplier<Boolean, IOException> poll = () -> {
             throwIfAnyNodeExited();
             // A survey costs far more CPU time than a connection attempt, and the starting nodes need that time.
-            if (progress.elapsedMs() < waitMs
-                    && !processes.isEmpty()
-                    && processes.keySet().stream()
-                            .noneMatch(node -> ListeningProcess.acceptsConnections(
-                                    new InetSocketAddress(node.host(), node.port())))) {
+            while (!notListening.isEmpty() && isListening(notListening.get(0))) {
+                notListening.remove(0);
+            }
+            if (progress.elapsedMs() < waitMs && !notListening.isEmpty()) {
                 return false;
             }
             Survey survey = Survey.of(dir, endpoints.nodes(), STATUS_TIMEOUT_MS);
@@ -186,7 +187,9 @@ public final class NodeStartupCoordinator {
             }
             return false;
         };
-        return Poll.until(Time.FOREVER_MS, POLL_INTERVAL_MS, () -> cancelled.getAsBoolean() || poll.get())
+        long intervalMs = Math.max(
+                POLL_INTERVAL_MS, POLL_INTERVAL_PER_NODE_MS * endpoints.nodes().size());
+        return Poll.until(Time.FOREVER_MS, intervalMs, () -> cancelled.getAsBoolean() || poll.get())
                 && !cancelled.getAsBoolean();
     }
 
@@ -197,6 +200,10 @@ public final class NodeStartupCoordinator {
      */
     private long programDiagnosisTimeoutMs() {
         return topology.program() == null ? 0 : topology.program().startMs() + DIAGNOSIS_GRACE_MS;
+    }
+
+    private static boolean isListening(Topology.Node node) {
+        return ListeningProcess.acceptsConnections(new InetSocketAddress(node.host(), node.port()));
     }
 
     private List<String> startedNodeNames() {

@@ -276,21 +276,24 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      *     another process is using its data directory
      */
     public void checkPortsAndDataDirsAvailable(Launch launch, @Nullable Path file, String portHint) {
-        for (Topology.Node node : topology.present()) {
-            NodeSecurityCheck.run(dir, topology, List.of(node), launch, file);
-            checkDataDirAndPort(dir, node, portHint);
-        }
+        NodeSecurityCheck.run(dir, topology, topology.present(), launch, file);
+        List<DiscoveredNodeProcess> running = DiscoveredNodeProcess.findAll();
+        topology.present().forEach(node -> checkDataDirAndPort(dir, node, running, portHint));
     }
 
     public static void checkPortsAndDataDirsAvailable(
-            ClusterDir dir, Topology topology, Topology.Node node, Launch launch) {
-        NodeSecurityCheck.run(dir, topology, List.of(node), launch, null);
-        checkDataDirAndPort(dir, node, hintToMovePorts(dir));
+            ClusterDir dir, Topology topology, List<Topology.Node> nodes, Launch launch) {
+        NodeSecurityCheck.run(dir, topology, nodes, launch, null);
+        List<DiscoveredNodeProcess> running = DiscoveredNodeProcess.findAll();
+        nodes.forEach(node -> checkDataDirAndPort(dir, node, running, hintToMovePorts(dir)));
     }
 
-    private static void checkDataDirAndPort(ClusterDir dir, Topology.Node node, String portHint) {
+    private static void checkDataDirAndPort(
+            ClusterDir dir, Topology.Node node, List<DiscoveredNodeProcess> running, String portHint) {
         Path data = dir.dataDir(node.name());
-        Optional<DiscoveredNodeProcess> owner = DiscoveredNodeProcess.findByDataDir(data);
+        Optional<DiscoveredNodeProcess> owner = running.stream()
+                .filter(process -> process.dataDir().equals(data))
+                .findFirst();
         if (owner.isPresent()) {
             throw new UserException(
                     ExitCode.CONFIG,

@@ -88,9 +88,7 @@ public record LocalNodeProcesses(Shell shell, ClusterDir dir, Topology topology)
             dir.makeToken();
         }
         Launch launch = dir.launch().map(Launch::now).orElse(Launch.PLAIN);
-        for (Topology.Node node : nodes) {
-            ClusterStartPlan.checkPortsAndDataDirsAvailable(dir, topology, node, launch);
-        }
+        ClusterStartPlan.checkPortsAndDataDirsAvailable(dir, topology, nodes, launch);
         Topology current = resetStoppedInMemoryCluster(
                 shell,
                 dir,

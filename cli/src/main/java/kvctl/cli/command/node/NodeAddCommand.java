@@ -312,7 +312,7 @@ public final class NodeAddCommand implements Callable<Integer> {
                 before.adding(before.nodes().size() + 1, name, nodeHost, nodePort, zone));
         createdFiles.put(name, NodeCertificates.issueForNewNode(shell, cluster.dir(), next, next.node(name)));
         Launch launch = cluster.dir().launch().map(Launch::now).orElse(Launch.PLAIN);
-        ClusterStartPlan.checkPortsAndDataDirsAvailable(cluster.dir(), next, next.node(name), launch);
+        ClusterStartPlan.checkPortsAndDataDirsAvailable(cluster.dir(), next, List.of(next.node(name)), launch);
         try {
             registerWithController(name, nodeHost, nodePort);
         } catch (UserException e) {

@@ -3,7 +3,6 @@ package kvctl.cli.command.status;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cluster.view.ClusterView;
 import kvctl.node.health.NodeReport;
-import kvctl.protocol.BuildInfo;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
@@ -75,6 +74,6 @@ record NodeRow(
      * Returns the version number without the build suffix, which is what scripts expect in the {@code version} field.
      */
     static @Nullable String versionNumber(@Nullable String build) {
-        return build == null ? null : BuildInfo.parse(build).version();
+        return build == null ? null : build.split("\\+", 2)[0]; // Loading BuildInfo would open the jar.
     }
 }

@@ -260,7 +260,7 @@ class ClusterStartPlanTest {
             UserException error = assertThrows(
                     UserException.class,
                     () -> ClusterStartPlan.checkPortsAndDataDirsAvailable(
-                            plan.dir(), next, next.node("n4"), Launch.PLAIN));
+                            plan.dir(), next, List.of(next.node("n4")), Launch.PLAIN));
             assertThat(error.hint()).contains("kvctl node add n4 --port PORT").doesNotContain("--base-port");
         }
     }

@@ -21,7 +21,7 @@ import kvctl.text.UserException;
  * <p>A checkpoint restore writes the floor to a file next to each node's data, which the node reads when it starts.
  */
 public final class KeyVersionFloor {
-    private static final long EPOCH_MS = Instant.parse("2020-01-01T00:00:00Z").toEpochMilli();
+    private static final long EPOCH_MS = 1_577_836_800_000L; // 2020-01-01T00:00:00Z
 
     /**
      * The amount added to the highest known key version to get the minimum version after a restore, if the minimum
