@@ -21,14 +21,17 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Runs those of the {@link BlockedCommands} that need real processes. Only the soak set runs all of them. */
 final class BlockedCommandsIT {
 
-    /** Far above every bound that the commands are given, and below their default limits. */
-    private static final long MAX_DURATION_S = 28;
+    /** The further time in which a command must end: far above its bound, and below the default limits. */
+    private static final long MAX_DURATION_S = 22;
+
+    /** Allows for the start of a JVM on a busy machine. The test on virtual time checks the real limit. */
+    private static final long MAX_SILENCE_S = 7;
 
     private KvctlRunner kvctl;
 
     static Stream<Arguments> cases() {
         return !TestSet.IS_SOAK
-                ? Stream.of(Arguments.of("isolate n3", "node replace n3"))
+                ? Stream.of(Arguments.of("isolate n3", "node replace n3"), Arguments.of("pause n3", "cluster verify"))
                 : BlockedCommands.SITUATIONS.stream()
                         .flatMap(situation -> BlockedCommands.REAL.stream().map(line -> Arguments.of(situation, line)));
     }
@@ -60,6 +63,11 @@ final class BlockedCommandsIT {
         KvctlRunner.RunningCommand running = kvctl.startCommand("--timeout", "2s", "-e", bounded);
 
         try {
+            if (!running.process().waitFor(MAX_SILENCE_S, TimeUnit.SECONDS) && TestSet.IS_SOAK) {
+                assertThat(running.readStderr() + Files.readString(running.out()))
+                        .as("the output so far")
+                        .isNotEmpty();
+            }
             assertThat(running.process().waitFor(MAX_DURATION_S, TimeUnit.SECONDS))
                     .as(running::readStderr)
                     .isTrue();

@@ -5,13 +5,19 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.Shell;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
@@ -56,6 +62,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
     private ClusterConnection connection;
     private long keys;
     private long differences;
+    private Map<Integer, String> skipped = Map.of();
 
     /** The error message for each node that could not be read, by node name. */
     private final Map<String, String> errorsByNode = new TreeMap<>();
@@ -77,6 +84,13 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
         keys = 0;
         differences = 0;
         errorsByNode.clear();
+        ClusterWait wait = new ClusterWait(
+                shell,
+                "all replicas to be readable",
+                obstacles -> obstacles.ofNodes(findUnreadableNodes(obstacles.diagnosis())::containsKey));
+        skipped = wait.limitedToElection()
+                .limitedIfBlockedTo(0)
+                .until(() -> findUnreadableNodes(connection.diagnose()), Map::isEmpty);
         long totalKeys = connection.sendAndAwait(
                 client -> client.scan(new byte[0], new byte[0], Long.MAX_VALUE).count());
         KeyProgress progress = new KeyProgress(shell, "compared");
@@ -97,6 +111,13 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
             rows.writeTrailingField("keys", keys);
             rows.writeTrailingField("differences", differences);
         }
+        requireEqualReplicas(wait);
+        shell.printInfo("All replicas are equal: " + keys + " keys, compared in "
+                + Durations.format((System.nanoTime() - startNs) / 1_000_000) + ".");
+        return 0;
+    }
+
+    private void requireEqualReplicas(ClusterWait wait) {
         if (differences > 0) {
             throw new UserException(
                     ExitCode.VIOLATED,
@@ -111,9 +132,23 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
                     "kvctl cluster logs " + node + " shows whether it found corrupt data; kvctl cluster repair " + node
                             + " makes it copy everything from the others");
         }
-        shell.printInfo("All replicas are equal: " + keys + " keys, compared in "
-                + Durations.format((System.nanoTime() - startNs) / 1_000_000) + ".");
-        return 0;
+        if (!skipped.isEmpty()) {
+            throw wait.failure(
+                    ExitCode.UNREACHABLE, "Not compared: " + String.join(" ", skipped.values()), "kvctl status");
+        }
+    }
+
+    /** Describes the nodes on which the read of every shard would wait for its timeout, by node id. */
+    private static Map<Integer, String> findUnreadableNodes(Diagnosis diagnosis) {
+        Set<NodeCondition> unreadable =
+                Set.of(NodeCondition.PAUSED, NodeCondition.NOT_RESPONDING, NodeCondition.CUT_OFF);
+        return diagnosis.nodes().stream()
+                .filter(node -> unreadable.contains(node.condition()))
+                .filter(node -> diagnosis.map().dataGroups().stream()
+                        .anyMatch(group -> group.nodeIds().contains(node.nodeId())))
+                .collect(Collectors.toMap(
+                        NodeDiagnosis::nodeId,
+                        node -> node.name() + " is " + node.condition().word() + "."));
     }
 
     private record ShardPlacement(ShardMap map, ShardMap.Group group, int shard) {}
@@ -121,6 +156,9 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
     private void compareShard(ShardPlacement location, RowWriter rows, KeyProgress progress, long totalKeys) {
         List<ReplicaCursor> replicas = new ArrayList<>();
         for (int nodeId : location.group().nodeIds()) {
+            if (skipped.containsKey(nodeId)) {
+                continue;
+            }
             int attempts = errorsByNode.containsKey(location.map().nodeName(nodeId)) ? 1 : MAX_OPEN_ATTEMPTS;
             ReplicaCursor replica = new ReplicaCursor(shell, connection, location.shard(), nodeId, attempts);
             if (replica.advance()) {
