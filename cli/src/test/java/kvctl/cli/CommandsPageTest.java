@@ -10,6 +10,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.stream.Collectors;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
@@ -131,17 +133,23 @@ final class CommandsPageTest {
                         new String[] {String.join("`, `", each.names()) + value, String.join(" ", each.description())});
             }
         }
-        page.append(rows.isEmpty() ? "" : "\n| | |\n|---|---|\n");
         String name = command.qualifiedName().replaceFirst("^kvctl ", "");
-        for (String[] each : rows) {
-            // A long description that several commands share appears once.
-            String first = firstCommandByDescription.putIfAbsent(each[0] + each[1], name);
-            appendTableRow(
-                    "`" + each[0] + "`",
-                    first == null || each[1].length() < 80
-                            ? each[1]
-                            : "See [" + first + "](#" + headingAnchor(first) + ").");
+        // An option or a long description that several commands share appears once.
+        Map<String, List<String[]>> byOwner = DiagnosisText.groupBy(
+                rows,
+                row -> row[0].startsWith("-") || row[1].length() >= 80
+                        ? firstCommandByDescription.computeIfAbsent(row[0] + row[1], key -> name)
+                        : name);
+        if (byOwner.containsKey(name)) {
+            page.append("\n| | |\n|---|---|\n");
+            byOwner.remove(name).forEach(row -> appendTableRow("`" + row[0] + "`", row[1]));
         }
+        page.append(byOwner.isEmpty() ? "" : "\n");
+        byOwner.forEach((owner, shared) -> page.append("See [" + owner + "](#" + headingAnchor(owner) + ") for ")
+                .append(shared.stream()
+                        .map(row -> "`" + row[0].replaceFirst(" [A-Z]+$", "") + "`")
+                        .collect(Collectors.joining(", ")))
+                .append(".\n"));
     }
 
     private static boolean isVisibleAndNotInherited(OptionSpec option) {
