@@ -16,6 +16,7 @@ import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.platform.OperatingSystem;
 import kvctl.text.Confusables;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -139,6 +140,9 @@ final class UsageErrorHandler
             String arg = unmatched.getUnmatched().get(0);
             if (shell.scriptPosition() != null) {
                 shell.setScriptPosition(shell.scriptPosition().atArgument(arg));
+            }
+            if (OperatingSystem.IS_WINDOWS && arg.chars().anyMatch(Character::isISOControl)) {
+                return UserException.usage("'" + arg + "' has a control character.", Tokenizer.BACKSLASH_HINT);
             }
             String stripped =
                     PastedPromptDetector.isPromptOrListMarker(arg) ? stripPastedPromptPrefix(command, args, arg) : null;

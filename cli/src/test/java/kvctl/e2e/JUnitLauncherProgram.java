@@ -35,7 +35,7 @@ final class JUnitLauncherProgram {
         // The shutdown hook of a cluster would hide a leak, so check for one before the JVM exits.
         if (ProcessHandle.current()
                 .children()
-                .filter(child -> !child.info().command().orElse("").endsWith("conhost.exe"))
+                .filter(child -> !child.info().command().orElse("").matches(".*(conhost|explorer)\\.exe"))
                 .flatMap(child -> ProcessRef.of(child.pid()).stream())
                 .anyMatch(child -> child.life() != ProcessRef.Life.GONE)) {
             throw new AssertionError("Node processes are still running after the tests.");

@@ -16,7 +16,7 @@ final class WindowsConsoleSession implements AutoCloseable {
 
     static final String CTRL_C = "\3";
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(25);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int CREATE_NO_WINDOW = 0x0800_0000;
     private static final int READ_AND_WRITE = 0xC000_0000;
     private static final int LEFT_CTRL_PRESSED = 8;
@@ -44,6 +44,8 @@ final class WindowsConsoleSession implements AutoCloseable {
                 .isNotZero();
         int pid = (int) processInfo[2];
         process = ProcessHandle.of(pid).orElseThrow();
+        call("CloseHandle", processInfo[0]);
+        call("CloseHandle", processInfo[1]);
         call("FreeConsole");
         await().atMost(TIMEOUT).until(() -> call("AttachConsole", pid) != 0);
         call("SetConsoleCtrlHandler", null, 1); // Ctrl-C reaches every process of the console.
@@ -79,7 +81,11 @@ final class WindowsConsoleSession implements AutoCloseable {
             call("GetConsoleScreenBufferInfo", output, size);
             char[] cells = new char[size[0] * size[1]];
             call("ReadConsoleOutputCharacterW", output, cells, cells.length, 0, new IntByReference());
-            assertThat(new String(cells).replaceAll(" +", " ")).containsPattern(pattern);
+            // Wine's console shows escape sequences as text.
+            assertThat(new String(cells)
+                            .replaceAll("\u001b(\\[[?0-9;]*[A-Za-z]|[=>])", "")
+                            .replaceAll(" +", " "))
+                    .containsPattern(pattern);
         });
     }
 

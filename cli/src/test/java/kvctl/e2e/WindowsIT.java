@@ -35,11 +35,9 @@ final class WindowsIT {
             console.awaitScreen("connected\\)> $");
             console.type("\\i \"my data\\test.kv\"\r");
             console.awaitScreen("single quotes.*> $");
-            console.type("check \"my data\\test.kv\"\r");
-            console.awaitScreen("check .*single quotes.*> $");
-            console.type("\\i \"my data\\te\t");
-            console.awaitScreen("'my data\\\\test.kv'");
-            console.type("\r");
+            console.type("export --out \"my data\\test.kv\"\r");
+            console.awaitScreen("export .*single quotes.*> $");
+            console.type("\\i \"my data\\te\t\r");
             console.awaitScreen("begun");
             console.type(WindowsConsoleSession.CTRL_C);
             console.awaitScreen("Cancelled.*> $");

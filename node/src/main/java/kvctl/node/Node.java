@@ -178,9 +178,8 @@ public final class Node {
         SplittableRandom random = new SplittableRandom(SystemRandom.nextLong());
         NodeCore.Dependencies dependencies =
                 new NodeCore.Dependencies(storage, peers, random, processMetrics::snapshot, memory);
-        NodeCore core = new NodeCore(topology, node.id(), dependencies, nowMs);
+        NodeCore core = new NodeCore(topology, node.id(), dependencies, nowMs).withEagerFirstElection();
         core.setMinKeyVersionAfterRestore(versionFloor);
-        core.enableEagerFirstElection();
         Server server = new Server(self, inbox, core::shardMap, memory, stallMs, onFatalError)
                 .withOpenFileLimit(maxFiles)
                 .withFaultRegistry(faults)

@@ -243,8 +243,9 @@ public final class NodeCore {
      * Lets the lowest member of each initial group campaign at once, if all nodes share a machine. Simulations keep the
      * random timeouts, which explore more first elections.
      */
-    public void enableEagerFirstElection() {
+    public NodeCore withEagerFirstElection() {
         replicaManager.enableEagerFirstElection();
+        return this;
     }
 
     /** Changes the poll interval of automatic placement, for use in simulations. An interval of 0 turns it off. */

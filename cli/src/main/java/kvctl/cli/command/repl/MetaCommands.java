@@ -4,6 +4,7 @@ import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.LocalTime;
 import java.time.temporal.ChronoUnit;
@@ -78,7 +79,7 @@ public final class MetaCommands {
         exitCode = 0;
         try {
             dispatch(text, line);
-        } catch (UserException | Shell.CancelledException e) {
+        } catch (UserException | InvalidPathException | Shell.CancelledException e) {
             exitCode = shell.errorReporter().report(e);
         }
         return exitCode;

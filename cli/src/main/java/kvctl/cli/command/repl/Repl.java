@@ -27,6 +27,7 @@ import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.Result;
 import kvctl.cluster.local.KvctlHome;
+import kvctl.platform.OperatingSystem;
 import kvctl.platform.PlatformFiles;
 import kvctl.protocol.BuildInfo;
 import kvctl.text.ExitCode;
@@ -341,7 +342,10 @@ public final class Repl {
 
     private boolean hasPendingInput() {
         try {
-            return shell.console().in().available() > 0;
+            // On Windows, a thread of JLine is reading the console, and a concurrent query of it can crash.
+            return OperatingSystem.IS_WINDOWS
+                    ? terminal.reader().ready()
+                    : shell.console().in().available() > 0;
         } catch (IOException e) {
             return false; // The next read reports the failure.
         }
