@@ -72,6 +72,11 @@ final class BlockedCommandsIT {
                     .as(running::readStderr)
                     .isTrue();
             assertThat(running.awaitExit().code()).as(running::readStderr).isNotEqualTo(ExitCode.INTERNAL.code());
+            if (!line.matches("check status|(check|nemesis) stop")) { // These have no workload to act on.
+                assertThat(running.process().exitValue())
+                        .as(running::readStderr)
+                        .isNotEqualTo(ExitCode.USAGE.code());
+            }
         } finally {
             running.process().destroyForcibly();
         }

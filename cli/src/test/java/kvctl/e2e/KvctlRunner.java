@@ -73,7 +73,7 @@ public final class KvctlRunner {
     public record CommandResult(int code, String out, String err) {
         /** Drops the announcements of waits, because the load of the machine decides whether they appear. */
         public CommandResult {
-            err = withoutAnnouncements(err);
+            err = err.replaceAll("(?m)^Waiting for (?!the lock).*\\R", "");
         }
 
         CommandResult assertSuccess() {
@@ -390,9 +390,5 @@ public final class KvctlRunner {
                 return base;
             }
         }
-    }
-
-    static String withoutAnnouncements(String output) {
-        return output.replaceAll("(?m)^Waiting for (?!.*lock).*\\.\\R", "");
     }
 }

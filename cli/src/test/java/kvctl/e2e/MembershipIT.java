@@ -176,15 +176,17 @@ final class MembershipIT {
         KvctlRunner shared = SharedCluster.acquire();
         shared.run("put", "city", "Delhi").assertSuccess();
         shared.run("isolate", "n1").assertSuccess();
+        assertThat(shared.run("node", "replace", "n1").assertExitCode(9).err()).contains("n1 is cut off");
         // The data of n1 is deleted and its peers cannot reach it, as if the user had aborted the replacement during
         // the copy.
-        assertThat(shared.run("node", "replace", "n1", "--wait", "5s").code()).isNotZero();
+        shared.run("stop", "n1").assertSuccess();
+        shared.clusterDir("demo").forgetNode("n1");
+        shared.run("start", "n1", "--wait", "0").assertSuccess();
         assertThat(shared.run("--timeout", "10s", "node", "replace", "n2")
                         .assertExitCode(9)
                         .err())
-                .contains("no majority without n2", "n1 is not ready yet: ", "hint: kvctl wait healthy");
-        shared.run("heal").assertSuccess();
-        shared.run("wait", "healthy").assertSuccess();
+                .contains("no majority without n2", "n1 is not ready yet: ", "hint: kvctl mend");
+        shared.run("mend").assertSuccess();
         shared.run("node", "replace", "n2").assertSuccess();
         shared.run("stop", "n3").assertSuccess();
         assertThat(shared.run("get", "city").assertSuccess().out()).isEqualTo("Delhi");

@@ -422,7 +422,8 @@ final class ReadmeIT {
     }
 
     /**
-     * Masks the parts of the output that vary between runs: durations, column widths, a watched version, which depends on
+     * Masks the parts of the output that vary between runs: announced waits, durations, column widths,
+     * a watched version, which depends on
      * the earlier pages, and nodes that an election has chosen. All other numbers must match.
      */
     private static List<String> maskVaryingOutput(Stream<String> lines) {
@@ -431,7 +432,7 @@ final class ReadmeIT {
                         .replaceAll("\\b(from|isolate|at|g\\d) +n\\d\\b", "$1 NODE")
                         .replaceAll("[ *]+", " ")
                         .strip())
-                .filter(line -> !line.isEmpty())
+                .filter(line -> !line.isEmpty() && !line.startsWith("Waiting for "))
                 .collect(Collectors.toList());
     }
 }

@@ -93,10 +93,13 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
         return Network.of(now.map(), Map.of(), now.activeFaults());
     }
 
+    /** A node that has just been cut off may still be the leader, so it must also reach some other member. */
     private boolean reachesLeaders(int nodeId) {
+        Network network = network();
         return now.groups().stream()
-                .allMatch(group -> !group.nodeIds().contains(nodeId)
-                        || network().areConnected(nodeId, now.leaderId(group.groupId())));
+                .filter(group -> group.nodeIds().contains(nodeId))
+                .allMatch(group -> network.areConnected(nodeId, now.leaderId(group.groupId()))
+                        && network.connectedTo(nodeId, group.nodeIds()).size() > 1);
     }
 
     /**

@@ -76,9 +76,11 @@ public final class WaitCommand implements Callable<Integer> {
         ClusterWait wait = new ClusterWait(shell, "'" + state + "'", this::findObstacles).limitedTo(timeoutMs);
         String reason = wait.until(
                 () -> {
-                    // A single request must not take all the time, or the wait could not be explained.
-                    long requestMs = Math.max(ClusterView.NODE_TIMEOUT_MS, wait.elapsedMs() / 2);
-                    shell.applySettings(settings.withTimeout(Math.min(settings.requestTimeoutMs(), requestMs)));
+                    if (ClusterWait.holdsPrompt(
+                            shell)) { // A single request must not keep the prompt for the whole time.
+                        long requestMs = Math.max(ClusterView.NODE_TIMEOUT_MS, wait.elapsedMs());
+                        shell.applySettings(settings.withTimeout(Math.min(settings.requestTimeoutMs(), requestMs)));
+                    }
                     return findUnmetCondition();
                 },
                 Objects::isNull);

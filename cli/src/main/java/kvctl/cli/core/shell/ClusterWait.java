@@ -63,10 +63,14 @@ public final class ClusterWait {
         this.startNs = shell.clock().nowNs();
         Long deadlineMs = shell.waitDeadlineMs();
         this.limitMs = deadlineMs == null ? Time.FOREVER_MS : deadlineMs - startNs / 1_000_000;
-        boolean holdsPrompt = shell.isRepl()
+        this.blockedLimitMs = holdsPrompt(shell) ? 0 : Time.FOREVER_MS;
+    }
+
+    /** Returns whether the running command keeps a user from typing the next one. */
+    public static boolean holdsPrompt(Shell shell) {
+        return shell.isRepl()
                 && shell.scriptPosition() == null
                 && shell.console().isInteractive();
-        this.blockedLimitMs = holdsPrompt ? 0 : Time.FOREVER_MS;
     }
 
     public ClusterWait limitedTo(long ms) {
@@ -124,6 +128,8 @@ public final class ClusterWait {
     }
 
     private void diagnose() {
+        GlobalSettings settings = shell.settings();
+        shell.applySettings(settings.withTimeout(ClusterView.NODE_TIMEOUT_MS));
         try {
             Diagnosis diagnosis = shell.connection().diagnose();
             DiagnosisText text = shell.describe(diagnosis);
@@ -135,6 +141,8 @@ public final class ClusterWait {
         } catch (KvException | UserException e) {
             obstacles = List.of(); // The caller's own poll reports an unreachable cluster.
             isBlocked = false;
+        } finally {
+            shell.applySettings(settings);
         }
     }
 
