@@ -130,6 +130,16 @@ class BlockedCommandsTest {
     }
 
     @Test
+    void replWaitsForAMoveDespiteTheOutageOfAnotherGroup() throws IOException {
+        try (SimulatedShell kvctl = start("join g3 n4; kill n4; migrate slow 1s")) {
+            kvctl.enterRepl();
+            kvctl.run("move 0 g2 --no-wait").assertSuccess();
+
+            assertThat(kvctl.run("wait migrated").assertSuccess().err()).contains("Waiting for");
+        }
+    }
+
+    @Test
     void replWaitsForAFaultThatExpiresSoon() throws IOException {
         try (SimulatedShell kvctl = start("isolate n3 --for 15s")) {
             kvctl.enterRepl();

@@ -89,8 +89,14 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
         return last;
     }
 
+    /** Returns the network without the faults that end soon by themselves. */
     private Network network() {
-        return Network.of(now.map(), Map.of(), now.activeFaults());
+        return Network.of(
+                now.map(),
+                Map.of(),
+                now.activeFaults().stream()
+                        .filter(fault -> !ClusterWait.expiresSoon(fault))
+                        .toList());
     }
 
     /** A node that has just been cut off may still be the leader, so it must also reach some other member. */

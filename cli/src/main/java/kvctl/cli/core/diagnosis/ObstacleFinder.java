@@ -73,9 +73,9 @@ public record ObstacleFinder(Diagnosis diagnosis, DiagnosisText text) {
                 diagnosis.shards().stream().anyMatch(ShardDiagnosis::isFrozen) ? ofShardMoves() : List.of());
     }
 
-    /** Returns why the moves of shards or replicas cannot finish. */
+    /** Returns why the moves of shards or, once there are none, of replicas cannot finish. */
     public List<Cause> ofMoves() {
-        return concat(ofShardMoves(), ofReplicaMoves());
+        return diagnosis.map().moves() > 0 ? ofShardMoves() : ofReplicaMoves();
     }
 
     public List<Cause> ofShardMoves() {

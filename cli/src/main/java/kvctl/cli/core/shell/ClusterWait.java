@@ -13,6 +13,7 @@ import kvctl.cli.core.diagnosis.ObstacleFinder;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Time;
+import kvctl.protocol.FaultStatus;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -71,6 +72,10 @@ public final class ClusterWait {
         return shell.isRepl()
                 && shell.scriptPosition() == null
                 && shell.console().isInteractive();
+    }
+
+    public static boolean expiresSoon(FaultStatus fault) {
+        return fault.leftMs() > 0 && fault.leftMs() <= MAX_FAULT_EXPIRY_MS;
     }
 
     public ClusterWait limitedTo(long ms) {
@@ -136,8 +141,7 @@ public final class ClusterWait {
             List<Cause> causes = obstacleFinder.apply(new ObstacleFinder(diagnosis, text));
             obstacles = causes.stream().map(cause -> cause.format(" ")).toList();
             isBlocked = causes.stream().anyMatch(cause -> !cause.remedy().isEmpty())
-                    && diagnosis.faults().stream()
-                            .noneMatch(fault -> fault.leftMs() > 0 && fault.leftMs() <= MAX_FAULT_EXPIRY_MS);
+                    && diagnosis.faults().stream().noneMatch(ClusterWait::expiresSoon);
         } catch (KvException | UserException e) {
             obstacles = List.of(); // The caller's own poll reports an unreachable cluster.
             isBlocked = false;

@@ -66,7 +66,7 @@ public final class CommandTable {
               up          changes  process_control command.cluster.ClusterUpCommand+
               down        changes  process_control command.cluster.ClusterDownCommand
               restart     changes  process_control command.node.ClusterRestartCommand+
-              repair      changes  process_control command.node.RepairCorruptNodeCommand+*
+              repair      changes  process_control command.node.RepairCorruptNodeCommand*
               status      reads    read            command.node.ClusterStatusCommand
               list        reads    quick           command.cluster.ClusterListCommand
               use         reads    quick           command.cluster.ClusterUseCommand

@@ -6,7 +6,7 @@ import kvctl.protocol.NodeSight;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What successive polls have shown of a node's replicas: when each last applied a write, and when it lost its leader.
+ * The activity of a node's replicas over successive polls: when each last applied a write, and when it lost its leader.
  * Views report this where a fault makes the future of a group unpredictable. All times are on the node's clock.
  */
 public record ReplicaActivity(
