@@ -60,7 +60,9 @@ final class BlockedCommandsIT {
         assertThat(kvctl.run("status").err()).contains("undo: ");
         String bounded = line + (BlockedCommands.commandOf(line).hasMaxWait() ? " --max-wait 3s" : "");
 
-        KvctlRunner.RunningCommand running = kvctl.startCommand("--timeout", "2s", "-e", bounded);
+        KvctlRunner.RunningCommand running = line.startsWith("lock ")
+                ? kvctl.startCommand(line.split(" ", -1))
+                : kvctl.startCommand("--timeout", "2s", "-e", bounded);
 
         try {
             if (!running.process().waitFor(MAX_SILENCE_S, TimeUnit.SECONDS) && TestSet.IS_SOAK) {
