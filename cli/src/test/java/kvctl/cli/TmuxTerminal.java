@@ -4,15 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
 import org.awaitility.Awaitility;
 
 /** A real terminal running a shell, for end-to-end tests. It uses tmux to send keystrokes and to capture the screen. */
@@ -141,27 +137,5 @@ public final class TmuxTerminal {
                         .start()
                         .waitFor()
                 == 0;
-    }
-
-    /**
-     * Returns the first of three consecutive free ports, from a range below the ports of other tests. Parallel test
-     * JVMs use separate ranges, because a port is not bound until some time after it was found to be free.
-     */
-    public static int findFreePortRange() throws IOException {
-        int range = 4_000 + (Integer.getInteger("kvctl.fork", 1) - 1) % 2 * 3_000;
-        while (true) {
-            int base = ThreadLocalRandom.current().nextInt(range, range + 3_000 - 3);
-            boolean free = true;
-            for (int i = 0; i < 3 && free; i++) {
-                try (ServerSocket socket = new ServerSocket(base + i, 1, InetAddress.getLoopbackAddress())) {
-                    free = socket.isBound();
-                } catch (IOException e) {
-                    free = false;
-                }
-            }
-            if (free) {
-                return base;
-            }
-        }
     }
 }

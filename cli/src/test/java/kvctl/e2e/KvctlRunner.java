@@ -374,7 +374,7 @@ public final class KvctlRunner {
      * Returns the first of {@code count} consecutive free ports below the ephemeral port range. Parallel test JVMs use
      * disjoint ranges, so that a node's port is not taken while the node is down.
      */
-    static int findFreePortRange(int count) throws IOException {
+    public static int findFreePortRange(int count) throws IOException {
         int range = 10_000 + (FORK_NUMBER - 1) % MAX_FORKS * PORTS_PER_FORK;
         while (true) {
             int base = ThreadLocalRandom.current().nextInt(range, range + PORTS_PER_FORK - count);

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import kvctl.cli.BuildArtifacts;
 import kvctl.cli.TmuxTerminal;
+import kvctl.e2e.KvctlRunner;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -39,7 +40,7 @@ final class ReplIT {
         terminal = new TmuxTerminal(home, 100, 40);
         started = true;
         terminal.typeLine(
-                BuildArtifacts.COMMAND + " cluster up --wait 120s --base-port " + TmuxTerminal.findFreePortRange());
+                BuildArtifacts.COMMAND + " cluster up --wait 120s --base-port " + KvctlRunner.findFreePortRange(3));
         terminal.awaitTextAtEnd(PROMPT);
     }
 

@@ -10,6 +10,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.BuildArtifacts;
 import kvctl.cli.TmuxTerminal;
+import kvctl.e2e.KvctlRunner;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -39,7 +40,7 @@ final class TopIT {
     void startCluster() throws Exception {
         terminal = new TmuxTerminal(home, 80, 24);
         terminal.typeLine(
-                KVCTL + " cluster up -d --wait 120s --base-port " + TmuxTerminal.findFreePortRange() + "; echo up $?");
+                KVCTL + " cluster up -d --wait 120s --base-port " + KvctlRunner.findFreePortRange(3) + "; echo up $?");
         terminal.awaitText("\nup 0\n");
     }
 
