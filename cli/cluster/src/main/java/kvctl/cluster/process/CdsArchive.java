@@ -125,7 +125,7 @@ public final class CdsArchive {
         this.buildId = readBuildId(jar);
     }
 
-    /** Returns the checksum in the launcher script or, for a plain jar, its size, which is all that kvctl.cmd can read. */
+    /** Returns the checksum in the launcher script or, for a plain jar, its size, because kvctl.cmd computes no checksum. */
     private static String readBuildId(Path jar) {
         try (InputStream in = Files.newInputStream(jar)) {
             String script = new String(in.readNBytes(SCRIPT_HEADER_BYTES), StandardCharsets.ISO_8859_1);

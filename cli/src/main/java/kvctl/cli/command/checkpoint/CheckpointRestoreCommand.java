@@ -105,9 +105,9 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
             throws IOException {
         Topology topology = buildRestoredTopology(dir, checkpoint);
         List<Endpoints.Node> nodes = dir.endpoints().nodes();
-        ShardMap latestMap = new LocalNodeProcesses(shell, dir, topology)
-                .pollRunningNodes(shell.settings().requestTimeoutMs())
-                .map();
+        LocalNodeProcesses processes = new LocalNodeProcesses(shell, dir, topology);
+        ShardMap latestMap =
+                processes.pollRunningNodes(shell.settings().requestTimeoutMs()).map();
         CheckpointSaveCommand.requireAllNodesLocal(dir, latestMap);
         try (CheckpointRestore swap = new CheckpointRestore(checkpoint, topology, () -> shell.sleep(0))) {
             killNodesAndSwapFiles(
@@ -118,7 +118,7 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
         }
         boolean succeeded = false;
         try {
-            new CheckpointRestorer(new LocalNodeProcesses(shell, dir, topology), manifest, waitMs)
+            new CheckpointRestorer(processes, manifest, waitMs)
                     .restoreRuntimeState(latestMap == null ? 0 : latestMap.revision());
             succeeded = true;
         } finally {

@@ -80,9 +80,9 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         long waitMs = LocalNodeProcesses.startTimeoutMs(shell, wait);
         NodeProcesses processes =
-                shell.diagnoser(shell.connection().targetCluster()).processes() == null
-                        ? null
-                        : NodeProcesses.of(shell);
+                shell.diagnoser(shell.connection().targetCluster()).controlsProcesses()
+                        ? NodeProcesses.of(shell)
+                        : null;
         List<CompletedRepair> repairs = new ArrayList<>();
         boolean isAll = selectors.isEmpty() || selectors.contains("all");
         Predicate<String> isSelected = isAll ? node -> true : selectNodes(processes)::contains;

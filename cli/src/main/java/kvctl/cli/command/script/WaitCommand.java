@@ -76,8 +76,8 @@ public final class WaitCommand implements Callable<Integer> {
         ClusterWait wait = new ClusterWait(shell, "'" + state + "'", this::findObstacles).limitedTo(timeoutMs);
         String reason = wait.until(
                 () -> {
-                    if (ClusterWait.holdsPrompt(
-                            shell)) { // A single request must not keep the prompt for the whole time.
+                    // A single request must not keep the prompt for the whole time.
+                    if (ClusterWait.holdsPrompt(shell)) {
                         long requestMs = Math.max(ClusterView.NODE_TIMEOUT_MS, wait.elapsedMs());
                         shell.applySettings(settings.withTimeout(Math.min(settings.requestTimeoutMs(), requestMs)));
                     }

@@ -476,7 +476,7 @@ public final class Diagnosis {
     }
 
     /**
-     * Returns whether every shard has a leader that hears from a majority with space, and none is frozen. A fault may
+     * Returns whether every shard has a leader that is connected to a majority with space, and none is frozen. A fault may
      * still delay a write beyond its timeout.
      */
     public boolean isWritable() {

@@ -116,7 +116,7 @@ public record ClusterDiagnoser(@Nullable Processes processes) {
     }
 
     /** Returns whether commands such as {@code start} apply to the cluster's nodes. */
-    boolean controlsProcesses() {
+    public boolean controlsProcesses() {
         return processes != null;
     }
 

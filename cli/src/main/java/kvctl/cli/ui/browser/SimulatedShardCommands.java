@@ -12,6 +12,7 @@ import java.util.stream.IntStream;
 import kvctl.cli.command.shard.PlanComparisonPrinter;
 import kvctl.cli.command.shard.ReconfigurationText;
 import kvctl.cli.command.status.ShardStatusView;
+import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.ui.lesson.LessonCluster;
@@ -162,11 +163,10 @@ record SimulatedShardCommands(SimulatedShardedCluster cluster, KvClient client, 
     }
 
     private static boolean hasMajority(ClusterSnapshot snapshot, Configuration.Group group) {
-        GroupDiagnosis existing = snapshot.diagnose().group(group.groupId());
+        Diagnosis diagnosis = snapshot.diagnose();
+        GroupDiagnosis existing = diagnosis.group(group.groupId());
         return existing == null
-                ? snapshot.diagnose()
-                        .predictGroup(group.name(), group.nodeIds())
-                        .hasMajority()
+                ? diagnosis.predictGroup(group.name(), group.nodeIds()).hasMajority()
                 : existing.state() == GroupDiagnosis.State.AVAILABLE;
     }
 

@@ -66,14 +66,7 @@ public record NodeReport(
                     new Replica(each.role(), each.term(), each.leaderId(), each.lastLogIndex(), each.peers()));
         }
         boolean isConnecting = status.uptimeMs() > 0 && status.uptimeMs() < CONNECT_TIME_MS;
-        return new NodeReport(
-                conditionOf(replicas.values(), status),
-                replicas,
-                status,
-                List.of(),
-                List.of(),
-                isConnecting,
-                ReplicaActivity.NONE);
+        return ofReplicas(replicas, status, isConnecting);
     }
 
     /** Returns the report of a node whose replicas are polled more often than its status. */
@@ -86,14 +79,13 @@ public record NodeReport(
             replicas.put(
                     each.groupId(), new Replica(each.role(), each.term(), each.leaderId(), each.lastIndex(), peers));
         }
-        return new NodeReport(
-                conditionOf(replicas.values(), status),
-                replicas,
-                status,
-                List.of(),
-                List.of(),
-                isConnecting,
-                ReplicaActivity.NONE);
+        return ofReplicas(replicas, status, isConnecting);
+    }
+
+    private static NodeReport ofReplicas(
+            Map<Integer, Replica> replicas, @Nullable NodeStatus status, boolean isConnecting) {
+        NodeCondition condition = conditionOf(replicas.values(), status);
+        return new NodeReport(condition, replicas, status, List.of(), List.of(), isConnecting, ReplicaActivity.NONE);
     }
 
     private static NodeCondition conditionOf(Collection<Replica> replicas, @Nullable NodeStatus status) {
