@@ -321,16 +321,21 @@ public final class KvctlRunner {
 
     /** Kills all nodes in this home directory without a graceful shutdown, and waits for them to exit. */
     public void killNodes() {
-        if (!findNodeProcesses().isEmpty()) {
-            await().atMost(COMMAND_TIMEOUT_S, TimeUnit.SECONDS).until(() -> {
-                sendKillSignals(); // Repeat the kill, because some nodes may have been about to start.
-                return findNodeProcesses().isEmpty();
-            });
+        // The search is repeated, because some nodes may have been about to start.
+        for (List<ProcessRef> nodes = findNodeProcesses(); !nodes.isEmpty(); nodes = findNodeProcesses()) {
+            sendKillSignals();
+            awaitExit(nodes);
         }
     }
 
+    /** Waits until processes have closed their files and ports, which is after their command lines have disappeared. */
+    private static void awaitExit(List<ProcessRef> processes) {
+        await().atMost(COMMAND_TIMEOUT_S, TimeUnit.SECONDS)
+                .until(() -> processes.stream().allMatch(process -> process.id().hasExited()));
+    }
+
     private void sendKillSignals() {
-        findNodeProcesses().forEach(node -> ProcessHandle.of(node.pid()).ifPresent(ProcessHandle::destroyForcibly));
+        findNodeProcesses().forEach(ProcessRef::kill);
         for (ClusterDir dir : externalProgramClusters()) {
             try {
                 ProgramHostDir.forCluster(dir).findRunningHostProcess().ifPresent(ProcessRef::kill);
@@ -351,9 +356,10 @@ public final class KvctlRunner {
                 .toList();
     }
 
-    private List<DiscoveredNodeProcess> findNodeProcesses() {
+    private List<ProcessRef> findNodeProcesses() {
         return DiscoveredNodeProcess.findAll().stream()
                 .filter(node -> node.dataDir().startsWith(home))
+                .flatMap(node -> ProcessRef.of(node.pid()).stream())
                 .toList();
     }
 

@@ -9,6 +9,8 @@ final class LinuxPlatform extends PosixPlatform {
     /** The index of the start time, in ticks since boot, among the fields that follow the command name. */
     private static final int START_TICK_FIELD = 19;
 
+    private static final int THREAD_COUNT_FIELD = 17;
+
     @Override
     public String readStartId(long pid) {
         String[] stat = readStatFields(Long.toString(pid));
@@ -19,6 +21,15 @@ final class LinuxPlatform extends PosixPlatform {
     @Override
     public ProcessId.State readState(long pid) {
         return readTaskState(Long.toString(pid));
+    }
+
+    /** The state is that of the first thread only. The others are counted, because a listing may omit some while they exit. */
+    @Override
+    public boolean hasExited(long pid) {
+        String[] stat = readStatFields(Long.toString(pid));
+        return stat.length <= THREAD_COUNT_FIELD
+                || (parseState(stat[0].charAt(0)) == ProcessId.State.GONE
+                        && Integer.parseInt(stat[THREAD_COUNT_FIELD]) <= 1);
     }
 
     private static ProcessId.State readTaskState(String directory) {

@@ -44,6 +44,11 @@ public interface Platform {
     /** Returns the state of whichever process has the pid. */
     ProcessId.State readState(long pid);
 
+    /** Returns true if all threads of whichever process has the pid have exited. */
+    default boolean hasExited(long pid) {
+        return readState(pid) == ProcessId.State.GONE;
+    }
+
     /** Returns true if no thread of the process is running. */
     default boolean isStill(ProcessId process) {
         return process.state() != ProcessId.State.RUNNING;

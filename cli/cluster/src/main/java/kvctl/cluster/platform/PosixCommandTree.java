@@ -77,7 +77,7 @@ final class PosixCommandTree implements CommandTree {
 
     @Override
     public synchronized boolean isAlive() {
-        if (running.stream().allMatch(process -> process.state() == ProcessId.State.GONE)) {
+        if (running.stream().allMatch(ProcessId::hasExited)) {
             recordDescendants();
         }
         return !running.isEmpty();
@@ -93,7 +93,7 @@ final class PosixCommandTree implements CommandTree {
     private void updateRunning() {
         running = members.stream()
                 .flatMap(member -> Stream.of(ProcessId.of(member)).filter(process -> member.isAlive()))
-                .filter(process -> process.state() != ProcessId.State.GONE)
+                .filter(process -> !process.hasExited())
                 .toList();
         watchdogInput.println(running.stream().map(ProcessId::toShellArgument).collect(Collectors.joining(" ")));
     }

@@ -145,11 +145,8 @@ final class PosixProgramTree implements ProgramTree {
         return members.stream().allMatch(PosixProgramTree::hasExited);
     }
 
-    /** Returns true if the process is gone or a zombie. Its files and ports are open until its last thread exits. */
     private static boolean hasExited(ProcessHandle process) {
-        return !process.isAlive()
-                || (Platform.CURRENT.readState(process.pid()) == ProcessId.State.GONE
-                        && Platform.CURRENT.isStill(ProcessId.of(process)));
+        return !process.isAlive() || Platform.CURRENT.hasExited(process.pid());
     }
 
     @Override

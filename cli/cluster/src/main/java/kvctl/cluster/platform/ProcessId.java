@@ -23,7 +23,7 @@ public record ProcessId(long pid, long startMs, String startId) {
 
     private static final int MAX_LISTING_ATTEMPTS = 20;
 
-    /** The state of a process. A zombie counts as gone. */
+    /** The state of a process. A zombie counts as gone, and so does a process that is still exiting. */
     public enum State {
         RUNNING,
         PAUSED,
@@ -35,15 +35,23 @@ public record ProcessId(long pid, long startMs, String startId) {
     }
 
     public State state() {
+        return ownsPid() ? Platform.CURRENT.readState(pid) : State.GONE;
+    }
+
+    /** Returns true once the last thread has exited. Until then, even a process that is gone keeps its files and ports. */
+    public boolean hasExited() {
+        return !ownsPid() || Platform.CURRENT.hasExited(pid);
+    }
+
+    private boolean ownsPid() {
         Optional<ProcessHandle> handle = ProcessHandle.of(pid);
         if (handle.isEmpty()) {
-            return State.GONE;
+            return false;
         }
-        boolean isSameProcess = startId.isEmpty() || !ProcFileSystem.IS_AVAILABLE
+        return startId.isEmpty() || !ProcFileSystem.IS_AVAILABLE
                 ? Math.abs(readStartTimeMs(handle.get()) - startMs)
                         <= (OperatingSystem.IS_WINDOWS ? 0 : START_TOLERANCE_MS)
                 : startId.equals(Platform.CURRENT.readStartId(pid));
-        return isSameProcess ? Platform.CURRENT.readState(pid) : State.GONE;
     }
 
     /** Returns false only if the machine is known to have rebooted since the process started. */
@@ -94,7 +102,7 @@ public record ProcessId(long pid, long startMs, String startId) {
     }
 
     private Optional<ProcessHandle> findHandle() {
-        return state() == State.GONE ? Optional.empty() : ProcessHandle.of(pid);
+        return hasExited() ? Optional.empty() : ProcessHandle.of(pid);
     }
 
     private static long readStartTimeMs(ProcessHandle handle) {

@@ -84,7 +84,9 @@ public final class NodeProcessManager {
             }
         }
         awaitExit(runs.values(), waitMs);
-        List<String> survivors = filterAlive(nodes);
+        List<String> survivors = nodes.stream()
+                .filter(node -> findUnfinishedRun(node).isPresent())
+                .toList();
         kill(survivors);
         awaitProgramHost(runs);
         return survivors;
@@ -214,8 +216,8 @@ public final class NodeProcessManager {
     private Map<String, NodeRun> recordRequestedState(List<String> nodes, State state) throws IOException {
         Map<String, NodeRun> runs = new LinkedHashMap<>();
         for (String node : nodes) {
-            Optional<NodeRun> run = dir.run(node);
-            if (run.isPresent() && run.get().now().alive()) {
+            Optional<NodeRun> run = findUnfinishedRun(node);
+            if (run.isPresent()) {
                 runs.put(node, run.get());
                 dir.write(node, run.get().with(state, System.currentTimeMillis()));
             }
@@ -223,12 +225,16 @@ public final class NodeProcessManager {
         return runs;
     }
 
+    private Optional<NodeRun> findUnfinishedRun(String node) {
+        return dir.run(node).filter(run -> !run.process().id().hasExited());
+    }
+
     private static List<NodeRun> awaitExit(Collection<NodeRun> runs, long waitMs) {
         return Poll.until(
                 waitMs,
                 POLL_INTERVAL_MS,
                 () -> runs.stream()
-                        .filter(run -> run.process().life() != ProcessRef.Life.GONE)
+                        .filter(run -> !run.process().id().hasExited())
                         .toList(),
                 List::isEmpty);
     }
