@@ -12,12 +12,11 @@ import kvctl.platform.ProcFileSystem;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledOnOs;
-import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that a process has closed its files when a command reports it as stopped. */
-@EnabledOnOs(OS.LINUX)
+@EnabledIf("hasProcFileSystem")
 @Tag("ci")
 final class NodeProcessManagerTest {
     private static final long STOP_TIMEOUT_MS = 500;
@@ -36,6 +35,10 @@ final class NodeProcessManagerTest {
     Path home;
 
     private Process child;
+
+    static boolean hasProcFileSystem() {
+        return ProcFileSystem.IS_AVAILABLE;
+    }
 
     @AfterEach
     void killChild() throws InterruptedException {
