@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import kvctl.protocol.Frame;
+import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
@@ -95,6 +96,9 @@ final class ConnectionManager {
      */
     private boolean isClusterProvisional;
 
+    /** The time at which another cluster was first reached since a leader last served a call, if that has happened. */
+    private long otherClusterSinceMs = Long.MAX_VALUE;
+
     private int nextEndpoint;
 
     /**
@@ -141,6 +145,7 @@ final class ConnectionManager {
     /** Records that a leader has served a call, after which the client stays while any node of its cluster responds. */
     void confirmCluster() {
         isClusterProvisional = false;
+        otherClusterSinceMs = Long.MAX_VALUE;
     }
 
     List<NodeLink> bootstrapEndpoints() {
@@ -507,6 +512,7 @@ final class ConnectionManager {
         node.protocolVersion = hello.version();
         node.problem = null;
         node.problemKind = null;
+        node.lastConnectFailureMs = Long.MIN_VALUE;
         node.lastResponseMs = transport.nowMs();
         node.suspectUntilMs = Long.MIN_VALUE;
         NodeLink current = linksById.get(node.nodeId);
@@ -528,6 +534,7 @@ final class ConnectionManager {
      */
     private void onOtherClusterReached(NodeLink node, HelloReply.Accepted hello) {
         node.lifetimeId = hello.lifetimeId();
+        otherClusterSinceMs = Math.min(otherClusterSinceMs, transport.nowMs());
         int nodesNeededToStay = isClusterProvisional ? countNodesOfOtherCluster(node) : 1;
         int ownNodes = probeOwnNodes(node);
         if (hello.map() == null || ownNodes >= nodesNeededToStay) {
@@ -547,6 +554,7 @@ final class ConnectionManager {
         linksByAddress.values().retainAll(endpoints);
         lifetimeId = hello.lifetimeId();
         isClusterProvisional = true;
+        otherClusterSinceMs = Long.MAX_VALUE;
         watermarks = null;
         leaders.clear();
         setShardMap(hello.map());
@@ -568,14 +576,21 @@ final class ConnectionManager {
         return Math.max(1, count); // The node may have been reached through an alias.
     }
 
-    /** Returns how many nodes of the client's cluster may still respond, and connects to those not tried recently. */
+    /**
+     * Returns how many nodes of the client's cluster may still respond, and connects to those not tried since the other
+     * cluster appeared. Neither a lost connection nor an earlier failure shows that a node is gone.
+     */
     private int probeOwnNodes(NodeLink except) {
         long nowMs = transport.nowMs();
         int count = 0;
         for (NodeLink link : List.copyOf(linksById.values())) {
+            if (mayHaveLearnedLifetimeId(link)) {
+                link.link.close();
+                onDisconnected(link, Transport.Closed.LOST, "had not joined its cluster yet");
+            }
             boolean isGone = link.state == NodeLink.State.OPEN
                     ? link.lifetimeId != lifetimeId
-                    : link.problem != null && link.lastFailureMs >= nowMs - 2 * config.requestTimeoutMs();
+                    : link.lastConnectFailureMs >= Math.max(otherClusterSinceMs, nowMs - 2 * config.requestTimeoutMs());
             if (!link.equals(except) && !isGone) {
                 count++;
                 if (link.state == NodeLink.State.IDLE) {
@@ -585,6 +600,13 @@ final class ConnectionManager {
             }
         }
         return count;
+    }
+
+    private boolean mayHaveLearnedLifetimeId(NodeLink link) {
+        return link.state == NodeLink.State.OPEN
+                && link.lifetimeId == 0
+                && link.protocolVersion >= Hello.LIFETIME_VERSION
+                && link.connectStartedMs < otherClusterSinceMs;
     }
 
     /**
@@ -670,6 +692,7 @@ final class ConnectionManager {
             node.suspectUntilMs = Long.MIN_VALUE;
         }
         if (wasConnecting) {
+            node.lastConnectFailureMs = transport.nowMs();
             connectInsteadOfAlias(node);
         }
         listener.onDisconnected(node);

@@ -59,6 +59,9 @@ final class NodeLink {
     long lastResponseMs = Long.MIN_VALUE;
     long lastFailureMs = Long.MIN_VALUE;
 
+    /** The time at which an attempt to connect last failed, unless a later one has succeeded. */
+    long lastConnectFailureMs = Long.MIN_VALUE;
+
     /** The time until which the client prefers other nodes, because this node was unresponsive. */
     long suspectUntilMs = Long.MIN_VALUE;
 

@@ -7,6 +7,8 @@ import java.util.stream.IntStream;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests which cluster a client chooses when some nodes have the data of an earlier cluster with the same name. */
 class ForeignNodeTest {
@@ -50,6 +52,68 @@ class ForeignNodeTest {
 
         assertThat(net.awaitFailure(client.putAsync("k", "w"))).hasMessageContaining("another cluster");
         assertThat(net.cluster.appliedWrites).isEqualTo(1);
+    }
+
+    /** What a client last saw of a node that is running and belongs to its cluster. */
+    private enum LastContact {
+        CONNECTED,
+        CONNECTED_BEFORE_BOOTSTRAP,
+        CONNECTION_LOST,
+        CONNECTION_REFUSED
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void clientStaysWithRunningNodesWhateverItLastSawOfThem(LastContact contact) {
+        for (int seed = 0; seed < 20; seed++) {
+            VirtualTransport net = createNetwork(seed, List.of());
+            KvClient client = connectAndReplaceFirstNode(net, contact);
+
+            assertThat(net.awaitFailure(client.putAsync("k", "w"))).hasMessageContaining("has no leader");
+            assertThat(client.admin().lifetimeId()).isEqualTo(CURRENT);
+            assertThat(net.cluster.appliedWrites).isEqualTo(1);
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void clientMovesWithinOneCallOnceItsNodesAreGone(LastContact contact) {
+        for (int seed = 0; seed < 20; seed++) {
+            VirtualTransport net = createNetwork(seed, List.of());
+            KvClient client = connectAndReplaceFirstNode(net, contact);
+            for (int nodeId = 2; nodeId <= 5; nodeId++) {
+                net.killNode(net.nodeState(nodeId));
+                net.nodeState(nodeId).down = net.random.nextBoolean();
+                net.nodeState(nodeId).lifetimeId = EARLIER;
+            }
+
+            net.awaitResult(client.getAsync("k"));
+
+            assertThat(client.admin().lifetimeId()).isEqualTo(EARLIER);
+        }
+    }
+
+    /** Returns a client that has written a key, and has then reached another cluster at the address of n1. */
+    private static KvClient connectAndReplaceFirstNode(VirtualTransport net, LastContact contact) {
+        KvClient client = connect(net, 1);
+        net.awaitResult(client.putAsync("k", "v"));
+        for (int nodeId = 2; nodeId <= 5; nodeId++) {
+            VirtualTransport.NodeNetworkState node = net.nodeState(nodeId);
+            node.lifetimeId = contact == LastContact.CONNECTED_BEFORE_BOOTSTRAP ? 0 : CURRENT;
+            node.down = contact == LastContact.CONNECTION_REFUSED;
+            net.runUntil(client.admin().statusAsync(nodeId)::isDone, 60_000);
+            assertThat(node.links).hasSize(node.down ? 0 : 1);
+            node.lifetimeId = CURRENT;
+            node.down = false;
+            if (contact == LastContact.CONNECTION_LOST) {
+                net.dropConnections(node);
+            }
+        }
+        net.nodeState(1).lifetimeId = EARLIER;
+        net.dropConnections(net.nodeState(1));
+        net.runUntil(() -> false, 2 * ClientConfig.RECONNECT_DELAY_MS);
+        net.runUntil(client.admin().statusAsync(1)::isDone, 60_000);
+        return client;
     }
 
     private static VirtualTransport createNetwork(long seed, List<Integer> leftovers) {
