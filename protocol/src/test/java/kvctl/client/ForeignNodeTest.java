@@ -54,7 +54,7 @@ class ForeignNodeTest {
         assertThat(net.cluster.appliedWrites).isEqualTo(1);
     }
 
-    /** What a client last saw of a node that is running and belongs to its cluster. */
+    /** The outcome of the last contact between a client and a running node of its cluster. */
     private enum LastContact {
         CONNECTED,
         CONNECTED_BEFORE_BOOTSTRAP,
