@@ -1,7 +1,9 @@
 package kvctl.e2e;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -60,14 +62,23 @@ final class MarkdownPage {
     }
 
     /** Returns the relative paths of all Markdown files under {@code root}, excluding build output. */
-    static List<String> listMarkdownFiles(Path root) throws IOException {
-        try (Stream<Path> paths = Files.walk(root)) {
-            return paths.map(path -> root.relativize(path).toString())
-                    .filter(name -> name.endsWith(".md") && !name.matches("(.*/)?(target|\\.git)/.*"))
-                    .sorted(Comparator.<String, Boolean>comparing(name -> name.contains("/"))
-                            .thenComparing(Comparator.naturalOrder()))
-                    .toList();
-        }
+    static List<String> listMarkdownFiles(Path root) {
+        return listFilesOutsideBuildOutput(root.toFile())
+                .map(file -> root.relativize(file.toPath()).toString())
+                .filter(name -> name.endsWith(".md"))
+                .sorted(Comparator.<String, Boolean>comparing(name -> name.contains("/"))
+                        .thenComparing(Comparator.naturalOrder()))
+                .toList();
+    }
+
+    /** Unlike {@code Files.walk}, this tolerates files that concurrent tests delete. */
+    private static Stream<File> listFilesOutsideBuildOutput(File directory) {
+        return Stream.ofNullable(directory.listFiles())
+                .flatMap(Stream::of)
+                .filter(child -> !child.getName().matches("target|\\.git"))
+                .flatMap(child -> Files.isDirectory(child.toPath(), LinkOption.NOFOLLOW_LINKS)
+                        ? listFilesOutsideBuildOutput(child)
+                        : Stream.of(child));
     }
 
     String file() {

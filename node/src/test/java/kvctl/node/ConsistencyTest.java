@@ -208,7 +208,8 @@ class ConsistencyTest {
             sendRequestToNode(3, newPut("1"));
             try (RawClient client = RawClient.connect(cluster.node(3))) {
                 sendSignal("-STOP", third);
-                await().until(() -> isProcessSuspended(third.pid()));
+                // A thread may exit while the states of the threads are read.
+                await().ignoreExceptionsInstanceOf(IOException.class).until(() -> isProcessSuspended(third.pid()));
                 long id = client.sendRequest(
                         new Request.ReadAs(new Request.Get(utf8Bytes("a")), Freshness.LEASE), 20_000);
                 await().atMost(Duration.ofSeconds(30))
