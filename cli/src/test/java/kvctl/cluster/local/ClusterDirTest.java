@@ -27,6 +27,8 @@ import kvctl.text.UserException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the files in a local cluster's state directory and the selection of the current cluster. */
 class ClusterDirTest {
@@ -321,6 +323,37 @@ class ClusterDirTest {
         assertThat(runCommand("cluster", "clean", "--yes"))
                 .contains("data without a cluster\t" + dir.root() + "\ttrue");
         assertThat(dir.root()).doesNotExist();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "false, topology.yaml",
+        "false, nodes/n1/data/log",
+        "true, .launch.properties1.tmp",
+        "true, run/.n1.properties1.tmp",
+        "true, checkpoints/.unfinished/topology.yaml"
+    })
+    void cleanKeepsFilesWhileAnotherCommandHoldsTheLock(boolean clusterExists, String path) throws IOException {
+        ClusterDir dir = ClusterDir.of(temp, "lab");
+        if (clusterExists) {
+            dir.write(createEndpoints(1, "n1"));
+        }
+        Path file = dir.root().resolve(path);
+        ClusterDir.createDirectories(file.getParent());
+        Files.createFile(file);
+        Path abandoned = Files.createDirectory(ClusterDir.of(temp, "other").root());
+
+        ClusterLock lock = ClusterLock.tryAcquire(dir).orElseThrow();
+        try (lock) {
+            String output = runCommand("cluster", "clean", "--yes");
+            assertThat(file).exists();
+            assertThat(abandoned).doesNotExist();
+            assertThat(output).contains("Another command is changing cluster 'lab'");
+        }
+        runCommand("cluster", "clean", "--dry-run");
+        assertThat(file).exists();
+        runCommand("cluster", "clean", "--yes");
+        assertThat(file).doesNotExist();
     }
 
     /** Runs a command and returns its combined standard output and standard error. */

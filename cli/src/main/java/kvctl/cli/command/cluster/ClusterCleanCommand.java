@@ -6,8 +6,10 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -60,7 +62,7 @@ final class ClusterCleanCommand implements Callable<Integer> {
 
     /** A leftover process or file, with the action that removes it and whether the user must confirm that action. */
     private record LeftoverResource(
-            String description, String location, CleanupAction cleanup, boolean needsConfirmation) {}
+            String description, Path location, CleanupAction cleanup, boolean needsConfirmation) {}
 
     /** An action that removes one leftover process or file. */
     private interface CleanupAction {
@@ -73,19 +75,61 @@ final class ClusterCleanCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
+        Map<Path, ClusterLock> locks = new HashMap<>();
+        try {
+            List<LeftoverResource> leftovers = findLeftovers(locks);
+            // The confirmation prompt must not block the commands of clusters that have no leftovers.
+            for (Path root : List.copyOf(locks.keySet())) {
+                if (leftovers.stream().noneMatch(leftover -> leftover.location().startsWith(root))) {
+                    locks.remove(root).close();
+                }
+            }
+            remove(leftovers);
+            return 0;
+        } finally {
+            for (ClusterLock lock : locks.values()) {
+                lock.close();
+            }
+        }
+    }
+
+    /** Finds the leftovers of all idle clusters, and adds the locks of these clusters to {@code locks}. */
+    private List<LeftoverResource> findLeftovers(Map<Path, ClusterLock> locks) throws IOException {
         Path home = KvctlHome.locate(shell.console().env());
-        List<ClusterDir> foreignDirs = new ArrayList<>();
-        List<ClusterDir> localDirs = new ArrayList<>();
+        List<ClusterDir> idleDirs = new ArrayList<>();
         for (ClusterDir dir : ClusterDir.all(home)) {
-            Optional<ForeignLaunch> foreign = ForeignLaunch.find(dir);
-            foreign.ifPresent(launch -> shell.printInfo(launch.message() + " It is left unchanged."));
-            (foreign.isPresent() ? foreignDirs : localDirs).add(dir);
+            if (lockIfIdle(dir, locks)) {
+                idleDirs.add(dir);
+            }
         }
-        List<LeftoverResource> leftovers = new ArrayList<>(findOrphanProcesses(home, foreignDirs));
-        for (ClusterDir dir : localDirs) {
+        List<LeftoverResource> leftovers = new ArrayList<>(findOrphanProcesses(home, idleDirs));
+        for (ClusterDir dir : idleDirs) {
             leftovers.addAll(findStaleFiles(dir));
-            leftovers.addAll(findUnfinishedCheckpoint(dir));
         }
+        return leftovers;
+    }
+
+    /**
+     * Returns false if the cluster is in use by another machine or another command. The files and processes of a
+     * running command cannot be distinguished from those of a failed one.
+     */
+    private boolean lockIfIdle(ClusterDir dir, Map<Path, ClusterLock> locks) throws IOException {
+        Optional<ForeignLaunch> foreign = ForeignLaunch.find(dir);
+        if (foreign.isPresent()) {
+            shell.printInfo(foreign.get().message() + " It is left unchanged.");
+            return false;
+        }
+        if (!Files.isWritable(dir.root()) && Files.exists(dir.root())) {
+            return true; // A read-only directory cannot be locked, but its leftovers can be listed.
+        }
+        Optional<ClusterLock> lock = ClusterLock.tryAcquire(dir);
+        lock.ifPresentOrElse(
+                acquired -> locks.put(dir.root(), acquired),
+                () -> shell.printInfo("Another command is changing cluster '" + dir.name() + "', so it is skipped."));
+        return lock.isPresent();
+    }
+
+    private void remove(List<LeftoverResource> leftovers) throws IOException {
         boolean mustConfirm = !dryRun && !yes && leftovers.stream().anyMatch(LeftoverResource::needsConfirmation);
         if (mustConfirm && !ConfirmPrompt.confirm(shell, confirmationPrompt(leftovers))) {
             throw new UserException(
@@ -99,13 +143,12 @@ final class ClusterCleanCommand implements Callable<Integer> {
                 if (!dryRun) {
                     leftover.cleanup().run();
                 }
-                rows.writeRow(leftover.description(), leftover.location(), !dryRun);
+                rows.writeRow(leftover.description(), leftover.location().toString(), !dryRun);
             }
         }
         if (leftovers.isEmpty()) {
             shell.printInfo("There is nothing to clean.");
         }
-        return 0;
     }
 
     private static String confirmationPrompt(List<LeftoverResource> leftovers) {
@@ -119,22 +162,27 @@ final class ClusterCleanCommand implements Callable<Integer> {
 
     /**
      * Finds orphaned node processes: those whose data directory is under {@code home} but whose pid is not in any run
-     * file. The nodes of {@code foreignDirs} are excluded, because a container's processes have other pids on its host.
+     * file. The nodes of clusters other than {@code idleDirs} are excluded, because a node that is starting has no run
+     * file yet, and a container's processes have other pids on its host.
      */
-    private static List<LeftoverResource> findOrphanProcesses(Path home, List<ClusterDir> foreignDirs) {
+    private static List<LeftoverResource> findOrphanProcesses(Path home, List<ClusterDir> idleDirs) {
+        List<DiscoveredNodeProcess> processes = DiscoveredNodeProcess.findAll();
+        // The directories are listed after the processes, so that they include a cluster that was just created.
+        List<ClusterDir> skippedDirs = new ArrayList<>(ClusterDir.all(home));
+        skippedDirs.removeAll(idleDirs);
         Set<Long> recordedPids = new HashSet<>();
-        for (ClusterDir dir : ClusterDir.all(home)) {
+        for (ClusterDir dir : idleDirs) {
             if (dir.exists()) {
                 NodeProcessManager manager = new NodeProcessManager(dir);
                 dir.endpoints().nodes().forEach(node -> recordedPids.add(manager.pid(node.name())));
             }
         }
-        return DiscoveredNodeProcess.findAll().stream()
+        return processes.stream()
                 .filter(orphan -> orphan.dataDir().startsWith(home) && !recordedPids.contains(orphan.pid()))
                 .filter(orphan ->
-                        foreignDirs.stream().noneMatch(dir -> orphan.dataDir().startsWith(dir.root())))
+                        skippedDirs.stream().noneMatch(dir -> orphan.dataDir().startsWith(dir.root())))
                 .map(orphan -> new LeftoverResource(
-                        "process " + orphan.pid(), orphan.dataDir().toString(), () -> stopProcess(orphan.pid()), true))
+                        "process " + orphan.pid(), orphan.dataDir(), () -> stopProcess(orphan.pid()), true))
                 .toList();
     }
 
@@ -158,27 +206,6 @@ final class ClusterCleanCommand implements Callable<Integer> {
         return false;
     }
 
-    /**
-     * Finds the files of an interrupted {@code checkpoint save}. A save that is still in progress holds the cluster
-     * lock, so its files are not reported.
-     */
-    private List<LeftoverResource> findUnfinishedCheckpoint(ClusterDir dir) throws IOException {
-        Path directory = Checkpoint.stagingPath(dir);
-        if (!dir.exists() || !Files.exists(directory)) {
-            return List.of();
-        }
-        Optional<ClusterLock> lock = ClusterLock.tryAcquire(dir);
-        if (lock.isEmpty()) {
-            return List.of();
-        }
-        lock.get().close();
-        CleanupAction cleanup = () -> ClusterLock.withLock(shell, dir, () -> {
-            ClusterDir.deleteTree(directory);
-            return null;
-        });
-        return List.of(new LeftoverResource("half-written checkpoint", directory.toString(), cleanup, false));
-    }
-
     private static List<LeftoverResource> findStaleFiles(ClusterDir dir) throws IOException {
         List<LeftoverResource> leftovers = new ArrayList<>();
         if (!dir.exists()) {
@@ -186,7 +213,7 @@ final class ClusterCleanCommand implements Callable<Integer> {
             boolean hasData = hasData(dir);
             leftovers.add(new LeftoverResource(
                     hasData ? "data without a cluster" : "directory without a cluster",
-                    dir.root().toString(),
+                    dir.root(),
                     dir::delete,
                     hasData));
             return leftovers;
@@ -195,16 +222,21 @@ final class ClusterCleanCommand implements Callable<Integer> {
             Path file = dir.runFile(node.name());
             if (dir.state(node.name()) == NodeRun.State.DIED) {
                 leftovers.add(new LeftoverResource(
-                        "record of a dead process", file.toString(), () -> dir.forgetRun(node.name()), false));
+                        "record of a dead process", file, () -> dir.forgetRun(node.name()), false));
             }
         }
         for (Path directory : List.of(dir.root(), dir.root().resolve("run"))) {
             if (Files.isDirectory(directory)) {
                 try (DirectoryStream<Path> temps = Files.newDirectoryStream(directory, ".*.tmp")) {
-                    temps.forEach(temp -> leftovers.add(new LeftoverResource(
-                            "half-written file", temp.toString(), () -> PlatformFiles.delete(temp), false)));
+                    temps.forEach(temp -> leftovers.add(
+                            new LeftoverResource("half-written file", temp, () -> PlatformFiles.delete(temp), false)));
                 }
             }
+        }
+        Path staging = Checkpoint.stagingPath(dir);
+        if (Files.exists(staging)) {
+            leftovers.add(new LeftoverResource(
+                    "half-written checkpoint", staging, () -> ClusterDir.deleteTree(staging), false));
         }
         return leftovers;
     }
