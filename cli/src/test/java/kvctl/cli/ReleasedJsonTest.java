@@ -165,5 +165,9 @@ final class ReleasedJsonTest {
         output.recordJson("migrate resume");
         output.runWithoutRecording("wait migrated");
         output.recordJson("join g3 n1 n2 n3 --wait", "move 0 g3 --wait");
+        output.runWithoutRecording("migrate pause");
+        output.runWithoutRecording("move 0 g1 --no-wait");
+        output.recordJson("migrate cancel");
+        output.runWithoutRecording("migrate resume");
     }
 }

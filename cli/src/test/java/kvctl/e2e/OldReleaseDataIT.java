@@ -216,6 +216,25 @@ final class OldReleaseDataIT {
         assertKeysMatchListing(listing, "version");
     }
 
+    @Test
+    void clusterWithCancelledMigrationKeepsItsKeysAndFinishesTheNextOne() throws Exception {
+        Path home = unzipHome("/release-dd0a4565/home.zip");
+        startClusterOnFreePorts(home);
+        Path listing = home.resolve("keys.ndjson");
+        assertKeysMatchListing(listing);
+        assertConfigurationMatches(home.resolve("configuration.json"));
+
+        kvctl.run("-e", "migrate resume", "-e", "wait migrated", "-e", "move 0 g2 --wait")
+                .assertSuccess();
+        assertKeysMatchListing(listing);
+
+        for (String prefix : List.of("before", "after")) {
+            kvctl.run("delete", "--prefix", prefix, "--yes").assertSuccess();
+        }
+        kvctl.run("restore", home.resolve("keys.backup").toString()).assertSuccess();
+        assertKeysMatchListing(listing, "version");
+    }
+
     /** Starts a cluster that was created with the base port 41001, and changes only its ports. */
     private void startClusterOnFreePorts(Path home) throws Exception {
         String topology = Pattern.compile("port: 4100(\\d)")

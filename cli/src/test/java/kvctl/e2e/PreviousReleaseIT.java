@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
 final class PreviousReleaseIT {
-    private static final String OLD_COMMIT = "e324afd5";
+    private static final String OLD_COMMIT = "dd0a4565";
 
     /** Each group gets enough writes to compact its log, so that a new replica needs a snapshot. */
     private static final int KEYS = 24_000;

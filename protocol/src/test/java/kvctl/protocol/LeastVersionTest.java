@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 /** Checks that no new operation or fault claims a protocol version whose nodes cannot decode it. */
 final class LeastVersionTest {
     // Update these two constants only at a release.
-    private static final int RELEASED_VERSION = 11;
+    private static final int RELEASED_VERSION = 13;
     private static final String RELEASED_NAMES =
             "GET|SCAN|PUT|APPEND|DELETE|CAS|CUT|DELAY|DROP|DUPLICATE|REORDER|CLOG|THROTTLE|(SLOW|FULL|FAILING)_DISK|CLOCK_(JUMP|RATE)";
 
