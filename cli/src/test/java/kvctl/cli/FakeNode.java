@@ -25,6 +25,7 @@ import kvctl.node.kv.command.WriteCommand;
 import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.Ack;
 import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Freshness;
@@ -80,7 +81,7 @@ public final class FakeNode implements AutoCloseable {
     private volatile FakeShardedCluster shards;
     private final Set<String> writtenKeys = ConcurrentHashMap.newKeySet();
     private volatile long faultResponseDelayMs = -1;
-    private volatile int protocolVersion = Hello.SHOWS_ENTRIES - 1;
+    private volatile int protocolVersion = Feature.RAFT_INSPECTION.version() - 1;
     private long nowMs;
     private long acceptedWriteCount;
 
@@ -121,7 +122,7 @@ public final class FakeNode implements AutoCloseable {
 
     /** Makes this node report a protocol version that supports transactions, watches and TTLs. */
     public FakeNode enableTxnAndTtl() {
-        protocolVersion = Hello.KEEPS_TIME;
+        protocolVersion = Feature.TRANSACTIONS.version();
         return this;
     }
 

@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import kvctl.cli.BuildArtifacts;
 import kvctl.client.KvClient;
+import kvctl.protocol.Release;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -27,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
 final class PreviousReleaseIT {
-    private static final String OLD_COMMIT = "dd0a4565";
+    private static final String OLD_COMMIT = Release.previous().commit();
 
     /** Each group gets enough writes to compact its log, so that a new replica needs a snapshot. */
     private static final int KEYS = 24_000;

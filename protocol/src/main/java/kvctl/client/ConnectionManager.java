@@ -6,8 +6,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Frame;
-import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
@@ -605,7 +605,7 @@ final class ConnectionManager {
     private boolean mayHaveLearnedLifetimeId(NodeLink link) {
         return link.state == NodeLink.State.OPEN
                 && link.lifetimeId == 0
-                && link.protocolVersion >= Hello.LIFETIME_VERSION
+                && Feature.LIFETIME_ID.isSupportedBy(link.protocolVersion)
                 && link.connectStartedMs < otherClusterSinceMs;
     }
 

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.function.Supplier;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Response;
@@ -75,7 +76,7 @@ final class NodeDialer implements ForwardableLink.Dialer {
         }
         for (NodeLink other : connections.allLinks()) {
             if (other.state == NodeLink.State.OPEN
-                    && other.protocolVersion >= Hello.FORWARDING_VERSION
+                    && Feature.FORWARDING.isSupportedBy(other.protocolVersion)
                     && other.nodeId != node.nodeId
                     && other.nodeId != config.colocatedNodeId()
                     && !other.link.isForwarded()

@@ -256,7 +256,7 @@ public final class FrameCodec {
             return;
         }
         HelloReply.Accepted accepted = (HelloReply.Accepted) reply;
-        boolean hasLifetimeId = accepted.version() >= Hello.LIFETIME_VERSION && accepted.lifetimeId() != 0;
+        boolean hasLifetimeId = Feature.LIFETIME_ID.isSupportedBy(accepted.version()) && accepted.lifetimeId() != 0;
         out.u8(hasLifetimeId ? ACCEPTED_WITH_LIFETIME_ID : ACCEPTED);
         out.varint(accepted.version());
         out.string(accepted.clusterId());
@@ -291,7 +291,7 @@ public final class FrameCodec {
 
     private static long readLifetimeId(BytesReader in, int version) throws ProtocolException {
         long lifetimeId = in.varint();
-        if (lifetimeId == 0 || version < Hello.LIFETIME_VERSION) {
+        if (lifetimeId == 0 || !Feature.LIFETIME_ID.isSupportedBy(version)) {
             throw new ProtocolException("invalid lifetime id in a hello reply");
         }
         return lifetimeId;

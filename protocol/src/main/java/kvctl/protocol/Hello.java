@@ -39,6 +39,8 @@ public record Hello(
     /** The newest protocol version that this build supports. */
     public static final int VERSION = 13;
 
+    // The versions of single features are released API. kvctl itself uses the table in Feature, so add none here.
+
     /** The first protocol version that supports group membership changes and the log entries that record them. */
     public static final int CHANGES_MEMBERS = 2;
 
@@ -75,40 +77,11 @@ public record Hello(
     /** The first protocol version in which one log entry can contain several puts. */
     public static final int PUT_BATCH_VERSION = 7;
 
-    /** The first protocol version in which a node merges the shards of a group for a scan. */
-    static final int MERGED_SCAN_VERSION = 8;
-
-    /** The first protocol version in which nodes keep watch streams. */
-    static final int WATCH_STREAM_VERSION = 9;
-
     /** The first protocol version in which a log entry can evict client sessions. */
     public static final int SESSION_EVICTION_VERSION = 10;
 
     /** The first protocol version with zones, and with the reports on which automatic placement relies. */
     public static final int PLACEMENT_VERSION = 11;
-
-    /** The first protocol version in which a node reports the lifetime id of its cluster in the handshake. */
-    @Internal
-    public static final int LIFETIME_VERSION = 12;
-
-    /** The first protocol version in which nodes report their links, their copies and the tasks of placement. */
-    @Internal
-    public static final int PLACEMENT_DETAILS_VERSION = 12;
-
-    /** The first version in which a merged scan can override the default read level. */
-    static final int EXPLICIT_MERGED_SCAN_VERSION = 12;
-
-    /** The first protocol version in which a node forwards a client's connection to another node. */
-    @Internal
-    public static final int FORWARDING_VERSION = 13;
-
-    /** The first protocol version in which nodes compare their latencies, and take over from a slow leader. */
-    @Internal
-    public static final int LATENCY_VERSION = 13;
-
-    /** The first protocol version in which migrations can be cancelled, and the membership can change during them. */
-    @Internal
-    public static final int CANCELLATION_VERSION = 13;
 
     /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;

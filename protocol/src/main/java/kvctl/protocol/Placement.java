@@ -44,6 +44,6 @@ public record Placement(int vnodes) {
 
     /** Returns the oldest protocol version that nodes and clients of a cluster with this placement must support. */
     public int minProtocolVersion() {
-        return isRing() ? Hello.RING_VERSION : Hello.OLDEST_VERSION;
+        return isRing() ? Feature.RING_PLACEMENT.version() : Hello.OLDEST_VERSION;
     }
 }

@@ -196,7 +196,7 @@ public sealed interface Request {
 
         @Override
         public int leastVersion() {
-            return Hello.KEEPS_TIME;
+            return Feature.TRANSACTIONS.version();
         }
     }
 
@@ -220,7 +220,7 @@ public sealed interface Request {
 
         @Override
         public int leastVersion() {
-            return Hello.KEEPS_TIME;
+            return Feature.TRANSACTIONS.version();
         }
     }
 
@@ -269,7 +269,7 @@ public sealed interface Request {
 
         @Override
         public int leastVersion() {
-            return Hello.WATCH_STREAM_VERSION;
+            return Feature.WATCH_STREAMS.version();
         }
     }
 
@@ -281,7 +281,7 @@ public sealed interface Request {
     record InterruptPoll(int groupId, long streamId, long token) implements Request {
         @Override
         public int leastVersion() {
-            return Hello.WATCH_STREAM_VERSION;
+            return Feature.WATCH_STREAMS.version();
         }
     }
 
@@ -340,7 +340,7 @@ public sealed interface Request {
 
         @Override
         public int leastVersion() {
-            return Hello.MERGED_SCAN_VERSION;
+            return Feature.MERGED_SCANS.version();
         }
     }
 
@@ -353,7 +353,7 @@ public sealed interface Request {
 
         @Override
         public int leastVersion() {
-            return read instanceof MergedScan ? Hello.EXPLICIT_MERGED_SCAN_VERSION : read.leastVersion();
+            return read instanceof MergedScan ? Feature.MERGED_SCAN_READ_LEVELS.version() : read.leastVersion();
         }
     }
 
@@ -421,7 +421,7 @@ public sealed interface Request {
 
         @Override
         public int leastVersion() {
-            return Hello.SHARD_UPGRADE_VERSION;
+            return Feature.RESTORE_WITH_NEW_VERSIONS.version();
         }
 
         @Override
@@ -462,7 +462,7 @@ public sealed interface Request {
         public int leastVersion() {
             boolean hasZone =
                     change instanceof Change.AddNode add && !add.zone().isEmpty();
-            return hasZone ? Hello.PLACEMENT_VERSION : Hello.OLDEST_VERSION;
+            return hasZone ? Feature.ZONES.version() : Hello.OLDEST_VERSION;
         }
     }
 
@@ -497,7 +497,7 @@ public sealed interface Request {
 
         @Override
         public int leastVersion() {
-            return controlsPhases() ? Hello.MIGRATION_PHASES_VERSION : Hello.OLDEST_VERSION;
+            return controlsPhases() ? Feature.MIGRATION_PHASES.version() : Hello.OLDEST_VERSION;
         }
     }
 
@@ -509,7 +509,7 @@ public sealed interface Request {
     record CancelMigrations(long number) implements Request {
         @Override
         public int leastVersion() {
-            return Hello.CANCELLATION_VERSION;
+            return Feature.MIGRATION_AMENDMENTS.version();
         }
     }
 
@@ -517,7 +517,7 @@ public sealed interface Request {
     record GetMigrations() implements Request {
         @Override
         public int leastVersion() {
-            return Hello.MIGRATION_PHASES_VERSION;
+            return Feature.MIGRATION_PHASES.version();
         }
     }
 
@@ -561,7 +561,7 @@ public sealed interface Request {
     record GetEntryTexts(int count) implements Request {
         @Override
         public int leastVersion() {
-            return Hello.SHOWS_ENTRIES;
+            return Feature.RAFT_INSPECTION.version();
         }
     }
 
@@ -572,7 +572,7 @@ public sealed interface Request {
     record Campaign(int groupId) implements Request {
         @Override
         public int leastVersion() {
-            return Hello.SHOWS_ENTRIES;
+            return Feature.RAFT_INSPECTION.version();
         }
     }
 

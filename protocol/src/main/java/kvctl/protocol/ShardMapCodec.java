@@ -105,7 +105,7 @@ public final class ShardMapCodec {
 
     /** Returns the map in a form that a client of the given protocol version can decode. */
     public static ShardMap adaptToVersion(ShardMap map, int version) {
-        return version >= Hello.PLACEMENT_VERSION
+        return Feature.ZONES.isSupportedBy(version)
                 ? map
                 : map.withNodes(map.nodes().stream()
                         .map(node -> new ShardMap.Node(node.nodeId(), node.name(), node.host(), node.port()))

@@ -3,13 +3,17 @@ package kvctl.protocol;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.lang.reflect.Field;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Checks that no new operation or fault claims a protocol version whose nodes cannot decode it. */
+/** Checks that no new feature, operation or fault claims a protocol version whose nodes cannot decode it. */
 final class LeastVersionTest {
+    private static final int RELEASED_VERSION = Release.previous().protocolVersion();
+
     // Update these two constants only at a release.
-    private static final int RELEASED_VERSION = 13;
+    private static final List<Integer> RELEASED_FEATURE_VERSIONS =
+            List.of(2, 3, 3, 4, 5, 6, 6, 7, 7, 7, 8, 9, 9, 10, 11, 11, 12, 12, 12, 13, 13, 13);
     private static final String RELEASED_NAMES =
             "GET|SCAN|PUT|APPEND|DELETE|CAS|CUT|DELAY|DROP|DUPLICATE|REORDER|CLOG|THROTTLE|(SLOW|FULL|FAILING)_DISK|CLOCK_(JUMP|RATE)";
 
@@ -17,6 +21,14 @@ final class LeastVersionTest {
     void newOperationsAndFaultsNeedAnUnreleasedVersion() {
         Stream.of(Op.values()).forEach(op -> check(op, op.leastVersion()));
         Stream.of(FaultKind.values()).forEach(kind -> check(kind, kind.leastVersion()));
+    }
+
+    @Test
+    void releasedFeaturesKeepTheirVersionsAndNewOnesNeedAnUnreleasedVersion() {
+        List<Integer> versions =
+                Stream.of(Feature.values()).map(Feature::version).toList();
+        assertThat(versions).isSorted().endsWith(Hello.VERSION);
+        assertThat(versions).filteredOn(version -> version <= RELEASED_VERSION).isEqualTo(RELEASED_FEATURE_VERSIONS);
     }
 
     @Test

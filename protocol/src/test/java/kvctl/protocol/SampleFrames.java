@@ -37,7 +37,7 @@ final class SampleFrames {
         frames.add(new HelloReply.Accepted(randomInt(), randomText(), randomInt(), randomText(), randomLong(), null));
         frames.add(new HelloReply.Accepted(
                 randomInt(), randomText(), randomInt(), randomText(), randomLong(), shardMap()));
-        frames.add(new HelloReply.Accepted(Hello.LIFETIME_VERSION, "demo", 1, "n1", 7, null, 4_000_000_000L));
+        frames.add(new HelloReply.Accepted(Feature.LIFETIME_ID.version(), "demo", 1, "n1", 7, null, 4_000_000_000L));
         frames.add(new Frame.Peer(new BytesReader(randomBytes())));
         frames.add(new Frame.Failure(randomText()));
         return frames;

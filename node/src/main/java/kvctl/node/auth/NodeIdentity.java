@@ -3,6 +3,7 @@ package kvctl.node.auth;
 import java.net.InetSocketAddress;
 import kvctl.node.topology.InitialLayout;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.ListeningSocket;
@@ -144,7 +145,8 @@ public record NodeIdentity(
             return "cluster '%s' uses 'placement: ring', which needs a newer kvctl (protocol version %d, not %d)"
                     .formatted(topology.cluster(), placement.minProtocolVersion(), hello.maxVersion());
         }
-        if (hello.role() == Hello.Role.PEER && (hello.minVersion() >= Hello.RING_VERSION) != placement.isRing()) {
+        if (hello.role() == Hello.Role.PEER
+                && Feature.RING_PLACEMENT.isSupportedBy(hello.minVersion()) != placement.isRing()) {
             return "the topology of %s has 'placement: %s', but that of %s does not"
                     .formatted(node.name(), placement.name(), sanitizeName(hello.name()));
         }

@@ -5,7 +5,7 @@ import java.util.Map;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.controller.MigrationAmendment;
 import kvctl.node.kv.command.ShardChunk;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 public sealed interface ControlMessage {
     /** Returns the protocol version that a node needs to decode this message, or 0 if every node may receive it. */
     default int minVersion() {
-        return this instanceof ShardCancellationReport ? Hello.CANCELLATION_VERSION : 0;
+        return this instanceof ShardCancellationReport ? Feature.MIGRATION_AMENDMENTS.version() : 0;
     }
 
     /**
@@ -32,7 +32,7 @@ public sealed interface ControlMessage {
     record ShardMapUpdate(ShardMap map, DesiredMembership roster) implements ControlMessage {
         @Override
         public int minVersion() {
-            return roster.migrations().equals(MigrationAmendment.NONE) ? 0 : Hello.CANCELLATION_VERSION;
+            return roster.migrations().equals(MigrationAmendment.NONE) ? 0 : Feature.MIGRATION_AMENDMENTS.version();
         }
     }
 
@@ -104,13 +104,13 @@ public sealed interface ControlMessage {
         @Override
         default int minVersion() {
             if (this instanceof OfLatency) {
-                return Hello.LATENCY_VERSION;
+                return Feature.LATENCY_REPORTS.version();
             }
             return this instanceof PlacementPoll
                             || this instanceof PlacementReport
                             || this instanceof LeadershipTransferRequest
-                    ? Hello.PLACEMENT_VERSION
-                    : Hello.PLACEMENT_DETAILS_VERSION;
+                    ? Feature.PLACEMENT_REPORTS.version()
+                    : Feature.PLACEMENT_DETAILS.version();
         }
     }
 

@@ -1,5 +1,6 @@
 package kvctl.node.control;
 
+import kvctl.protocol.Feature;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -8,6 +9,28 @@ import org.jspecify.annotations.Nullable;
  */
 public interface ControlMessageSender {
     void send(int toNodeId, ControlMessage message);
+
+    /**
+     * Returns whether the nodes that the feature's gate names support the feature.
+     *
+     * @param isVersionRequired whether the cluster needs the feature's version already, so that a node which has not
+     *     connected is assumed to have it
+     */
+    default boolean canUse(Feature feature, boolean isVersionRequired) {
+        return feature.gate() == Feature.Gate.ALL_NODES && !isVersionRequired
+                ? allNodesSupportProtocolVersion(feature.version())
+                : findNodeWithout(feature) == null;
+    }
+
+    /** Returns whether the nodes that the feature's gate names support the feature. */
+    default boolean canUse(Feature feature) {
+        return canUse(feature, false);
+    }
+
+    /** Returns the name of a node that is known to block the feature, or null if there is none. */
+    default @Nullable String findNodeWithout(Feature feature) {
+        return findOutdatedNode(feature.version(), feature.gate() == Feature.Gate.CONNECTED_NODES);
+    }
 
     /**
      * Returns the name of a node that does not support this protocol version and so cannot decode its log entries, or

@@ -6,7 +6,7 @@ import kvctl.node.controller.Controller;
 import kvctl.node.topology.NameConflicts;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
@@ -105,28 +105,15 @@ final class AdminHandler {
      * that entry when it returns. It is ignored only if the cluster already requires the newer protocol version.
      */
     private @Nullable Refused checkNodesSupportMigrationPhases(ShardMap map) {
-        int version = Hello.MIGRATION_PHASES_VERSION;
-        return checkNodesSupport(
-                version,
-                map.placement().minProtocolVersion() >= version
-                        || map.steering().controlsPhases());
-    }
-
-    private @Nullable Refused checkNodesSupport(int version, boolean isVersionRequired) {
-        Refused outdated = groups.checkNodeProtocolVersions(version, false);
-        if (outdated != null || isVersionRequired || reporter.allNodesSupportProtocolVersion(version)) {
-            return outdated;
-        }
-        return new Refused(
-                Code.CONFLICT,
-                "A node is unreachable and may run an older release of kvctl that does not support this; start all "
-                        + "nodes first.",
-                0);
+        boolean isVersionRequired =
+                Feature.MIGRATION_PHASES.isSupportedBy(map.placement().minProtocolVersion())
+                        || map.steering().controlsPhases();
+        return groups.checkNodesSupport(Feature.MIGRATION_PHASES, isVersionRequired);
     }
 
     private void handleReconfigure(PendingRequest pending, Request.Reconfigure change) {
         Refused versionRejection = Controller.isMembershipChange(change.change())
-                ? groups.checkNodeProtocolVersions(Hello.CHANGES_MEMBERS, true)
+                ? groups.checkNodesSupport(Feature.MEMBERSHIP_CHANGES)
                 : null;
         if (versionRejection != null) {
             pending.respond(versionRejection);
@@ -177,7 +164,7 @@ final class AdminHandler {
     private @Nullable Refused checkNodesSupportZones() {
         boolean hasZones = groups.latestMap().nodes().stream()
                 .anyMatch(node -> !node.zone().isEmpty());
-        return checkNodesSupport(Hello.PLACEMENT_VERSION, hasZones);
+        return groups.checkNodesSupport(Feature.ZONES, hasZones);
     }
 
     /**

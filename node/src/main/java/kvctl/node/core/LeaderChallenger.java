@@ -12,7 +12,7 @@ import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.placement.LatencyComparison;
 import kvctl.node.placement.LatencyMonitor;
 import kvctl.node.placement.NodeLoad;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.SlowNode;
 import kvctl.raft.Members;
@@ -268,7 +268,7 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
 
     /** Returns whether a node of an older release is connected. It would answer no probe, and so would seem slow. */
     private boolean hasOutdatedPeer() {
-        return sender.findOutdatedNode(Hello.LATENCY_VERSION, true) != null;
+        return !sender.canUse(Feature.LATENCY_REPORTS);
     }
 
     @Override

@@ -9,7 +9,7 @@ import java.util.function.Supplier;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
 import kvctl.protocol.ShardMap;
@@ -117,13 +117,34 @@ final class LocalGroups {
                 Code.WRONG_GROUP, "%s has no replica of %s.".formatted(self.name(), leaders.groupName(groupId)), 0);
     }
 
+    /** Returns a rejection if the feature's gate does not allow its use yet, otherwise null. */
+    @Nullable
+    Refused checkNodesSupport(Feature feature) {
+        return checkNodesSupport(feature, false);
+    }
+
     /**
-     * Returns a rejection if some node runs a release that cannot decode entries of this protocol version, otherwise
-     * null.
+     * Returns a rejection if the feature's gate does not allow its use yet, otherwise null.
+     *
+     * @param isVersionRequired whether the cluster needs the feature's version already
      */
     @Nullable
-    Refused checkNodeProtocolVersions(int version, boolean connectedOnly) {
-        return outdatedNodeRejection(reporter.findOutdatedNode(version, connectedOnly));
+    Refused checkNodesSupport(Feature feature, boolean isVersionRequired) {
+        Refused outdated = outdatedNodeRejection(reporter.peers().findNodeWithout(feature));
+        if (outdated != null || reporter.peers().canUse(feature, isVersionRequired)) {
+            return outdated;
+        }
+        return new Refused(
+                Code.CONFLICT,
+                "A node is unreachable and may run an older release of kvctl that does not support this; start all "
+                        + "nodes first.",
+                0);
+    }
+
+    /** Returns a rejection if some node is known not to support this protocol version, otherwise null. */
+    @Nullable
+    Refused checkNodeProtocolVersions(int version) {
+        return outdatedNodeRejection(reporter.peers().findOutdatedNode(version, false));
     }
 
     /**
@@ -143,8 +164,11 @@ final class LocalGroups {
         }
         applyingIds.removeAll(targetIds);
         return outdatedNodeRejection(map.nodes().stream()
-                .filter(node -> reporter.isOutdated(
-                        node.nodeId(), Hello.CANCELLATION_VERSION, !applyingIds.contains(node.nodeId())))
+                .filter(node -> reporter.peers()
+                        .isOutdated(
+                                node.nodeId(),
+                                Feature.MIGRATION_AMENDMENTS.version(),
+                                !applyingIds.contains(node.nodeId())))
                 .map(ShardMap.Node::name)
                 .findFirst()
                 .orElse(null));

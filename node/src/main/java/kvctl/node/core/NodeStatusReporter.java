@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import kvctl.node.control.ControlMessageSender;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.node.kv.command.LogCommandFormatter;
@@ -23,7 +24,6 @@ import kvctl.raft.Entry;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
 import kvctl.storage.common.DiskUsage;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Builds the status and diagnostic reports of a node, covering its process, replicas and shards. Only the node's event
@@ -181,25 +181,9 @@ final class NodeStatusReporter {
         return dependencies.processInfo().get().version();
     }
 
-    /**
-     * Returns the name of a node that does not support this protocol version, or null if none is known. See
-     * {@link kvctl.node.control.ControlMessageSender#findOutdatedNode}.
-     */
-    @Nullable
-    String findOutdatedNode(int version, boolean connectedOnly) {
-        return dependencies.transport().findOutdatedNode(version, connectedOnly);
-    }
-
-    boolean isOutdated(int nodeId, int version, boolean connectedOnly) {
-        return dependencies.transport().isOutdated(nodeId, version, connectedOnly);
-    }
-
-    /**
-     * Returns whether all other nodes are known to support this protocol version. See
-     * {@link kvctl.node.control.ControlMessageSender#allNodesSupportProtocolVersion}.
-     */
-    boolean allNodesSupportProtocolVersion(int version) {
-        return dependencies.transport().allNodesSupportProtocolVersion(version);
+    /** Returns the connections to the other nodes, which know the protocol version of each. */
+    ControlMessageSender peers() {
+        return dependencies.transport();
     }
 
     private int lookupsPerGroup() {

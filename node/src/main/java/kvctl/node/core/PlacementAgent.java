@@ -14,7 +14,7 @@ import kvctl.node.placement.LinkMonitor;
 import kvctl.node.placement.NodeLoad;
 import kvctl.node.placement.PlacementManager;
 import kvctl.protocol.Change;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
@@ -106,7 +106,7 @@ final class PlacementAgent implements PlacementManager.Host {
     }
 
     private boolean hasOutdatedPeer() {
-        return sender.findOutdatedNode(Hello.PLACEMENT_DETAILS_VERSION, true) != null;
+        return !sender.canUse(Feature.PLACEMENT_DETAILS);
     }
 
     long nextDeadlineMs() {

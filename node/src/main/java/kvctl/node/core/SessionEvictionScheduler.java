@@ -4,7 +4,7 @@ import java.util.HashMap;
 import java.util.Map;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.command.EvictSessionsCommand;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 import kvctl.raft.CompletionCallback;
 import org.jspecify.annotations.Nullable;
 
@@ -73,10 +73,9 @@ final class SessionEvictionScheduler {
 
     /** In a cluster that this release or a later one has created, a node that is down does not delay evictions. */
     private boolean canAllNodesApplyEvictions() {
-        int version = Hello.SESSION_EVICTION_VERSION;
-        return groups.reporter().allNodesSupportProtocolVersion(version)
-                || groups.replicaManager().wasBootstrappedWithProtocolAtLeast(version)
-                        && groups.reporter().findOutdatedNode(version, false) == null;
+        Feature eviction = Feature.SESSION_EVICTION;
+        boolean isVersionRequired = groups.replicaManager().wasBootstrappedWithProtocolAtLeast(eviction.version());
+        return groups.reporter().peers().canUse(eviction, isVersionRequired);
     }
 
     private void checkGroup(int groupId, KvStateMachine machine, GroupEvictions evictions) {

@@ -2,7 +2,7 @@ package kvctl.node.core;
 
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.command.ShardFormatUpgradeCommand;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 
 /**
  * Decides when a leader upgrades a shard to the rules of protocol version 6 with an {@link ShardFormatUpgradeCommand}. Older
@@ -34,9 +34,9 @@ final class ShardFormatUpgradePolicy {
                 .anyMatch(KvStateMachine::hasHeldShardInUpgradedFormat)) {
             // Once one shard is upgraded, only a node known to be outdated blocks the rest. A node that has been down
             // since this node started must not delay them.
-            return reporter.findOutdatedNode(Hello.SHARD_UPGRADE_VERSION, false) == null;
+            return reporter.peers().canUse(Feature.SHARD_UPGRADE, true);
         }
-        return (isTransaction || replicaManager.wasBootstrappedWithProtocolAtLeast(Hello.SHARD_UPGRADE_VERSION))
-                && reporter.allNodesSupportProtocolVersion(Hello.SHARD_UPGRADE_VERSION);
+        return (isTransaction || replicaManager.wasBootstrappedWithProtocolAtLeast(Feature.SHARD_UPGRADE.version()))
+                && reporter.peers().canUse(Feature.SHARD_UPGRADE);
     }
 }

@@ -3,7 +3,7 @@ package kvctl.node.core;
 import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Request.PollStream;
@@ -84,7 +84,7 @@ final class WatchHandler implements RequestCallback.Handler {
                 .map(bytes -> new Refused(Code.BAD_REQUEST, Limits.validateKey(bytes), 0))
                 .orElseGet(() -> groups.stateMachine(groupId) == null
                         ? groups.noReplicaRejection(groupId)
-                        : groups.checkNodeProtocolVersions(Hello.KEEPS_TIME, false));
+                        : groups.checkNodesSupport(Feature.TRANSACTIONS));
         if (rejection == null) {
             groups.raft().readLinearizableOnLeader(groupId, new RequestCallback(this, pending, groupId, null));
         } else {

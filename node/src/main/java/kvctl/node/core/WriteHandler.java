@@ -8,6 +8,7 @@ import kvctl.node.kv.command.TxnCommand;
 import kvctl.node.kv.command.WriteCommand;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Ack;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
@@ -54,8 +55,7 @@ final class WriteHandler implements RequestCallback.Handler {
         this.versionFloor = versionFloor;
         this.upgrades = new ShardFormatUpgradePolicy(replicaManager, groups.reporter());
         this.evictions = new SessionEvictionScheduler(groups);
-        this.batcher =
-                new PutBatcher(raft, () -> groups.reporter().allNodesSupportProtocolVersion(Hello.PUT_BATCH_VERSION));
+        this.batcher = new PutBatcher(raft, () -> groups.reporter().peers().canUse(Feature.PUT_BATCHES));
         this.admission = new AdmissionController(
                 replicaManager.limits(),
                 raft::hasLogCapacity,
@@ -135,7 +135,8 @@ final class WriteHandler implements RequestCallback.Handler {
         int shardId = Shards.forKey(write.key(), groups.shardCount());
         int groupId = groups.groupIdForShard(shardId);
         Refused versionRejection = checkFollowersCanDecode(
-                write.op().leastVersion(), write.tag().isNamed() ? Hello.NAMES_WRITES : Hello.OLDEST_VERSION);
+                write.op().leastVersion(),
+                write.tag().isNamed() ? Feature.IDEMPOTENCY_KEYS.version() : Hello.OLDEST_VERSION);
         Refused rejection =
                 versionRejection == null ? checkWritable(groupId, shardId, write.op() == Op.DELETE) : versionRejection;
         if (rejection != null) {
@@ -205,10 +206,10 @@ final class WriteHandler implements RequestCallback.Handler {
      */
     private @Nullable Refused checkFollowersCanDecode(int version, int assumedVersion) {
         int needed = Math.max(version, assumedVersion);
-        Refused outdated = needed == Hello.OLDEST_VERSION ? null : groups.checkNodeProtocolVersions(needed, false);
+        Refused outdated = needed == Hello.OLDEST_VERSION ? null : groups.checkNodeProtocolVersions(needed);
         return outdated != null
                         || version <= assumedVersion
-                        || groups.reporter().allNodesSupportProtocolVersion(version)
+                        || groups.reporter().peers().allNodesSupportProtocolVersion(version)
                 ? outdated
                 : new Refused(
                         Code.CONFLICT,
@@ -217,13 +218,13 @@ final class WriteHandler implements RequestCallback.Handler {
     }
 
     private static int leastVersionOf(Txn txn) {
-        int version = Hello.KEEPS_TIME;
+        int version = Feature.TRANSACTIONS.version();
         for (Txn.Write write : txn.writes()) {
             // A new action needs a case of its own, with the version that introduces it.
             version = Math.max(
                     version,
                     switch (write.action()) {
-                        case PUT, APPEND, DELETE, INCR, EXPIRE, PUBLISH -> Hello.KEEPS_TIME;
+                        case PUT, APPEND, DELETE, INCR, EXPIRE, PUBLISH -> Feature.TRANSACTIONS.version();
                     });
         }
         return version;
@@ -240,7 +241,7 @@ final class WriteHandler implements RequestCallback.Handler {
         int groupId =
                 restore.shardId() < groups.shardCount() ? groups.groupIdForShard(restore.shardId()) : ShardMap.NO_GROUP;
         boolean hasTtls = Response.Row.anyEnds(restore.rows());
-        Refused versionRejection = groups.checkNodeProtocolVersions(Hello.SHARD_UPGRADE_VERSION, false);
+        Refused versionRejection = groups.checkNodesSupport(Feature.RESTORE_WITH_NEW_VERSIONS);
         Refused rejection =
                 versionRejection == null ? checkWritable(groupId, restore.shardId(), false) : versionRejection;
         if (rejection != null) {
@@ -267,7 +268,7 @@ final class WriteHandler implements RequestCallback.Handler {
         int shardId = Shards.forKey(transact.key(), groups.shardCount());
         int groupId = groups.groupIdForShard(shardId);
         boolean onlyDeletes = txn.writes().stream().allMatch(write -> write.action() == Txn.Action.DELETE);
-        Refused versionRejection = checkFollowersCanDecode(leastVersionOf(txn), Hello.KEEPS_TIME);
+        Refused versionRejection = checkFollowersCanDecode(leastVersionOf(txn), Feature.TRANSACTIONS.version());
         Refused rejection = versionRejection == null ? checkWritable(groupId, shardId, onlyDeletes) : versionRejection;
         if (rejection == null) {
             proposeWithTimestamp(

@@ -10,7 +10,7 @@ import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.controller.ReplicaAssignment;
 import kvctl.node.migration.MigrationProposalTracker.StepId;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.Members;
@@ -186,7 +186,7 @@ public final class MembershipReconciler {
     private void proposeNodeReadmission(ControlMessage.DiskLossReport lost) {
         if (!leadsController()
                 || sender.isConnectedWithOtherIncarnation(lost.nodeId(), lost.incarnation())
-                || sender.findOutdatedNode(Hello.CHANGES_MEMBERS, true) != null) {
+                || !sender.canUse(Feature.MEMBERSHIP_CHANGES)) {
             return;
         }
         Long known = localGroups

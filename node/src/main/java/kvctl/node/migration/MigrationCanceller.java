@@ -9,7 +9,7 @@ import kvctl.node.kv.ShardState.Status;
 import kvctl.node.kv.command.MigrationCommand;
 import kvctl.node.kv.command.MigrationCommand.Op;
 import kvctl.node.migration.MigrationProposalTracker.StepId;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
 
@@ -96,7 +96,7 @@ final class MigrationCanceller {
 
     private boolean hasOutdatedMember(int groupId) {
         return raft.replicaStatus(groupId).members().nodeIds().stream()
-                .anyMatch(id -> sender.isOutdated(id, Hello.CANCELLATION_VERSION, true));
+                .anyMatch(id -> sender.isOutdated(id, Feature.MIGRATION_AMENDMENTS.version(), true));
     }
 
     /** Notifies all nodes, because a group whose replicas are moving may be led by a node that the map does not list. */

@@ -41,6 +41,7 @@ import kvctl.node.net.OutboundQueue;
 import kvctl.node.net.TlsEnforcer;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Hello;
@@ -490,7 +491,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         }
 
         private void write(Channel target, BytesWriter frames) {
-            if (protocolVersion >= Hello.SEALS) {
+            if (Feature.LENGTH_CHECKSUMS.isSupportedBy(protocolVersion)) {
                 FrameCodec.addLengthChecksums(frames);
             }
             if (frames.size() > 0) {

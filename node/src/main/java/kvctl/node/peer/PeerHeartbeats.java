@@ -12,9 +12,6 @@ import kvctl.protocol.FrameCodec;
  * reaches the main loop, so neither a slow disk nor an injected message fault delays it.
  */
 public final class PeerHeartbeats {
-    /** The first protocol version in which a node accepts frames on a connection that it has opened to a peer. */
-    public static final int MIN_PROTOCOL_VERSION = 9;
-
     /** The interval is part of the protocol, because the two nodes may have different settings. */
     static final long INTERVAL_MS = 500;
 

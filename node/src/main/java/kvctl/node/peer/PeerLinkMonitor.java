@@ -3,6 +3,7 @@ package kvctl.node.peer;
 import io.netty.channel.Channel;
 import java.util.function.LongConsumer;
 import kvctl.node.fault.FaultRegistry;
+import kvctl.protocol.Feature;
 
 /**
  * The failure detector for this node's connection to one peer (HAZARDS A12). A connection can fail without a reset, for
@@ -60,7 +61,7 @@ final class PeerLinkMonitor {
         silenceMs = 0;
         hasHeartbeats = false;
         isAwaitingReply = false;
-        if (protocolVersion < PeerHeartbeats.MIN_PROTOCOL_VERSION) {
+        if (!Feature.PEER_HEARTBEATS.isSupportedBy(protocolVersion)) {
             isOverdue = false; // No heartbeat would clear it.
         }
         PeerHeartbeats.scheduleTicks(channel, () -> {

@@ -21,6 +21,7 @@ import kvctl.node.peer.HeartbeatResponder;
 import kvctl.node.peer.PeerCodec;
 import kvctl.node.peer.PeerHeartbeats;
 import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Hello;
@@ -176,11 +177,11 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
             // Skip the hello reply if an injected fault blocks traffic to the peer. The peer knows of the fault and
             // does not wait for the reply.
             HelloReply.Accepted reply = server.createHelloReply(remoteHello);
-            reportedLifetimeId = reply.version() >= Hello.LIFETIME_VERSION ? reply.lifetimeId() : NOT_REPORTED;
+            reportedLifetimeId = Feature.LIFETIME_ID.isSupportedBy(reply.version()) ? reply.lifetimeId() : NOT_REPORTED;
             ctx.writeAndFlush(reply);
         }
         if (remoteHello.role() == Hello.Role.PEER) {
-            if (remoteHello.maxVersion() >= PeerHeartbeats.MIN_PROTOCOL_VERSION) {
+            if (Feature.PEER_HEARTBEATS.isSupportedBy(remoteHello.maxVersion())) {
                 heartbeats =
                         new HeartbeatResponder(channel, () -> server.faults().isLinkCutTo(remoteHello.nodeId()));
                 heartbeats.start();

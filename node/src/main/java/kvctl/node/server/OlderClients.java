@@ -3,6 +3,7 @@ package kvctl.node.server;
 import java.util.List;
 import kvctl.protocol.FaultKind;
 import kvctl.protocol.FaultStatus;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Hello;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
@@ -23,10 +24,10 @@ final class OlderClients {
                     .map(fault -> withoutNewerRules(fault, version))
                     .filter(fault -> !fault.rules().isEmpty())
                     .toList());
-        } else if (response instanceof Response.StatusReply reply && version < Hello.LATENCY_VERSION) {
+        } else if (response instanceof Response.StatusReply reply && !Feature.LATENCY_REPORTS.isSupportedBy(version)) {
             return new Response.StatusReply(adaptStatus(reply.status(), version));
         }
-        return version < Hello.KEEPS_TIME ? withoutTtls(request, response) : response;
+        return !Feature.TRANSACTIONS.isSupportedBy(version) ? withoutTtls(request, response) : response;
     }
 
     private static FaultStatus withoutNewerRules(FaultStatus fault, int version) {
@@ -37,8 +38,8 @@ final class OlderClients {
     }
 
     private static NodeStatus adaptStatus(NodeStatus status, int version) {
-        boolean knowsPlacement = version >= Hello.PLACEMENT_VERSION;
-        boolean knowsDetails = version >= Hello.PLACEMENT_DETAILS_VERSION;
+        boolean knowsPlacement = Feature.PLACEMENT_REPORTS.isSupportedBy(version);
+        boolean knowsDetails = Feature.PLACEMENT_DETAILS.isSupportedBy(version);
         return new NodeStatus(
                 status.nodeId(),
                 status.name(),

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.net.InetSocketAddress;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Placement;
@@ -15,7 +16,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 final class RingHandshakeTest {
     private static final Topology BALANCED = Topology.defaults("demo", 3, 2, 7101);
     private static final Topology RING = BALANCED.withPlacement(new Placement(8));
-    private static final int OLD_VERSION = Hello.RING_VERSION - 1;
+    private static final int OLD_VERSION = Feature.RING_PLACEMENT.version() - 1;
 
     private static NodeIdentity node(Topology topology, int id) {
         return new NodeIdentity("demo", topology, topology.node(id), 5, new KnownPeers(), AccessPolicy.OPEN, null);

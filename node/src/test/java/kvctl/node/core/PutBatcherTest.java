@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.BeforeEach;
@@ -76,7 +76,7 @@ class PutBatcherTest {
 
     @Test
     void putsAreNotCombinedWhileANodeMayRunAnOlderRelease() {
-        node.setPeerVersion(Hello.PUT_BATCH_VERSION - 1);
+        node.setPeerVersion(Feature.PUT_BATCHES.version() - 1);
         node.send(put("a", "1"), put("b", "2"));
         assertThat(node.lastEntryTexts(2)).containsExactly("a=1", "b=2");
     }

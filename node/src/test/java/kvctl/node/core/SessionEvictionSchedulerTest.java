@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
 import kvctl.node.memory.CoreLimits;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.Tag;
@@ -57,12 +57,12 @@ class SessionEvictionSchedulerTest {
 
     @Test
     void nothingIsEvictedWhileANodeMayRunAnOlderRelease() {
-        node.setPeerVersion(Hello.SESSION_EVICTION_VERSION - 1);
+        node.setPeerVersion(Feature.SESSION_EVICTION.version() - 1);
         node.send(putsWithIdempotencyKeys(3_000, true));
         node.crashAndRestart();
         assertThat(node.core().stateMachine(1).sessionCount()).isEqualTo(3_000);
 
-        node.setPeerVersion(Hello.SESSION_EVICTION_VERSION);
+        node.setPeerVersion(Feature.SESSION_EVICTION.version());
         node.send();
 
         assertThat(storedSessionBytes()).isBetween(LIMIT_BYTES / 2L, (long) LIMIT_BYTES);

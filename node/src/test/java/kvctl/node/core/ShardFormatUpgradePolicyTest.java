@@ -10,7 +10,7 @@ import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.JvmMemory;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
-import kvctl.protocol.Hello;
+import kvctl.protocol.Feature;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -53,7 +53,7 @@ class ShardFormatUpgradePolicyTest {
 
         @Override
         public String findOutdatedNode(int version, boolean connectedOnly) {
-            return peer == PeerRelease.OLDER && version > Hello.KEEPS_TIME ? "n2" : null;
+            return peer == PeerRelease.OLDER && version > Feature.TRANSACTIONS.version() ? "n2" : null;
         }
 
         @Override

@@ -37,6 +37,7 @@ import kvctl.node.topology.JvmMemory;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Fault;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Hello;
@@ -226,7 +227,8 @@ class PeerConnectionsTest {
 
     @Test
     void olderPeerReceivesFrameLengthsWithoutChecksum() throws Exception {
-        try (Socket socket = acceptAndAnswerHello(new HelloReply.Accepted(Hello.SEALS - 1, "test", 2, "n2", 5, null))) {
+        try (Socket socket = acceptAndAnswerHello(
+                new HelloReply.Accepted(Feature.LENGTH_CHECKSUMS.version() - 1, "test", 2, "n2", 5, null))) {
             await().until(() -> peers.isConnected(2));
             peers.send(1, 2, createAppendEntries(1, 100));
             peers.flush();

@@ -7,12 +7,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import kvctl.node.fault.FaultRegistry;
+import kvctl.protocol.Feature;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Tests {@link PeerLinkMonitor} and {@link HeartbeatResponder}, the two ends of a peer connection, in virtual time. */
 class PeerHeartbeatsTest {
-    private static final int OLD_VERSION = PeerHeartbeats.MIN_PROTOCOL_VERSION - 1;
+    private static final int OLD_VERSION = Feature.PEER_HEARTBEATS.version() - 1;
 
     private final PeerLinkMonitor monitor = new PeerLinkMonitor(FaultRegistry.createDisabled(), 2, 500);
     private final List<Long> timeoutsMs = new ArrayList<>();
@@ -56,7 +57,7 @@ class PeerHeartbeatsTest {
 
     @Test
     void A12_onlyHeartbeatsKeepTheConnectionOpen() {
-        connect(PeerHeartbeats.MIN_PROTOCOL_VERSION);
+        connect(Feature.PEER_HEARTBEATS.version());
         assertThat(runFor(60_000, () -> monitor.onHeartbeat(channel))).isEqualTo(120);
         assertThat(monitor.isOverdue()).isFalse();
 
@@ -70,10 +71,10 @@ class PeerHeartbeatsTest {
 
     @Test
     void linkStaysOverdueUntilTheNewConnectionEchoesAHeartbeat() {
-        connect(PeerHeartbeats.MIN_PROTOCOL_VERSION);
+        connect(Feature.PEER_HEARTBEATS.version());
         runFor(3000, () -> {});
 
-        connect(PeerHeartbeats.MIN_PROTOCOL_VERSION);
+        connect(Feature.PEER_HEARTBEATS.version());
         assertThat(monitor.isOverdue()).isTrue();
         monitor.onHeartbeat(channel);
         assertThat(monitor.isOverdue()).isFalse();
@@ -81,7 +82,7 @@ class PeerHeartbeatsTest {
 
     @Test
     void pauseOfTheLocalProcessDoesNotCountAsSilence() {
-        connect(PeerHeartbeats.MIN_PROTOCOL_VERSION);
+        connect(Feature.PEER_HEARTBEATS.version());
 
         channel.advanceTimeBy(1, TimeUnit.HOURS);
         channel.runScheduledPendingTasks();

@@ -9,9 +9,9 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultKind;
 import kvctl.protocol.FaultStatus;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
-import kvctl.protocol.Hello;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Request;
@@ -29,9 +29,9 @@ class OlderClientsTest {
 
     private static void assertAdapted(Request request, Response response, Response expected) {
         assertThat(encode(response)).isNotEqualTo(encode(expected));
-        assertThat(encode(OlderClients.adapt(request, response, Hello.PLACEMENT_VERSION - 1)))
+        assertThat(encode(OlderClients.adapt(request, response, Feature.PLACEMENT_REPORTS.version() - 1)))
                 .isEqualTo(encode(expected));
-        assertThat(encode(OlderClients.adapt(request, response, Hello.PLACEMENT_VERSION)))
+        assertThat(encode(OlderClients.adapt(request, response, Feature.PLACEMENT_REPORTS.version())))
                 .isEqualTo(encode(response));
     }
 
@@ -74,7 +74,7 @@ class OlderClientsTest {
                 slowNodes));
         Response current = status.apply(List.of(new SlowNode(2, SlowNode.Cause.CPU, 300, 2)));
 
-        assertThat(OlderClients.adapt(new Request.GetStatus(), current, Hello.LATENCY_VERSION - 1))
+        assertThat(OlderClients.adapt(new Request.GetStatus(), current, Feature.LATENCY_REPORTS.version() - 1))
                 .isEqualTo(status.apply(List.of()));
     }
 
