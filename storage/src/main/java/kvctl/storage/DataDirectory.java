@@ -8,6 +8,7 @@ import java.util.Deque;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import kvctl.platform.HardStateSlots;
 import kvctl.platform.PlatformFiles;
 import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.common.StorageConfig;
@@ -106,7 +107,7 @@ final class DataDirectory implements AutoCloseable {
         DataDirectory directory = new DataDirectory();
         try {
             createDirectory(dir);
-            directory.resources.push(DirectoryLock.acquire(dir, config.lockWaitMs()));
+            directory.resources.push(DirectoryLock.acquire(dir, config.lockWaitMs(), HardStateSlots.FILE_NAME));
             directory.metadataStore = new FileMetadataStore(dir, faults);
             directory.resources.push(directory.metadataStore);
             // Read the hard state file before opening the engine, so that a directory in a newer format is rejected

@@ -1,13 +1,12 @@
 package kvctl.storage;
 
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
+import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -19,9 +18,9 @@ import org.jspecify.annotations.Nullable;
  * Ensures that only one process uses a data directory (HAZARDS D15). It holds an operating system lock on the file
  * {@code lock}, which contains the owner's process id.
  *
- * <p>On POSIX systems, a process loses its locks on a file when it closes any descriptor of that file, so no other code
- * in the owner may open it. In case some code does, a background thread keeps renewing a second lock on the same file.
- * A second file would not help, because code that walks the directory would open both.
+ * <p>Users delete lock files that they believe to be stale, so the owner also locks data files without which the
+ * directory cannot be used. A background thread renews all locks, and restores a deleted {@code lock} for older releases
+ * and the cluster commands, which check only that file.
  */
 public final class DirectoryLock implements AutoCloseable {
     /**
@@ -32,33 +31,31 @@ public final class DirectoryLock implements AutoCloseable {
 
     private static final long POLL_INTERVAL_MS = 20;
 
-    /** The position of the lock. It is far beyond the pid, because Windows lets no other process read a locked range. */
-    private static final long LOCKED_BYTE = 1 << 30;
-
-    /** The first of the two bytes between which the renewed lock alternates, because a JVM cannot lock a byte twice. */
-    private static final long FIRST_RENEWED_BYTE = LOCKED_BYTE + 1;
-
     private static final long RENEWAL_INTERVAL_MS = 250;
 
     private final Path dir;
-    private final FileChannel channel;
-    private @Nullable FileLock renewedLock;
+    private final List<LockedFile> dataFiles = new ArrayList<>();
 
-    private DirectoryLock(Path dir, FileChannel channel) {
+    /** The file {@code lock}, or null if the directory is not locked. */
+    private @Nullable LockedFile pidFile;
+
+    private boolean wasPidFileUnlinked;
+
+    private DirectoryLock(Path dir) {
         this.dir = dir;
-        this.channel = channel;
     }
 
     /**
      * Locks the directory, waiting up to {@code waitMs} for the current owner to release it.
      *
+     * @param dataFileNames the files to lock in addition to {@code lock}; a missing one is created empty
      * @throws StorageException if the directory is still locked after {@code waitMs}
      */
-    public static DirectoryLock acquire(Path directory, int waitMs) throws IOException {
+    public static DirectoryLock acquire(Path directory, int waitMs, String... dataFileNames) throws IOException {
         Path dir = directory.toRealPath();
         long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(waitMs);
         while (true) {
-            DirectoryLock lock = tryAcquire(dir);
+            DirectoryLock lock = tryAcquire(dir, dataFileNames);
             if (lock != null) {
                 Thread thread = new Thread(lock::renewUntilClosed, "lock-renewal");
                 thread.setDaemon(true);
@@ -72,56 +69,66 @@ public final class DirectoryLock implements AutoCloseable {
         }
     }
 
-    private static @Nullable DirectoryLock tryAcquire(Path dir) throws IOException {
+    private static @Nullable DirectoryLock tryAcquire(Path dir, String[] dataFileNames) throws IOException {
         if (!LOCKED_DIRS.add(dir)) {
             return null;
         }
-        FileChannel channel = null;
+        DirectoryLock lock = new DirectoryLock(dir);
         boolean acquired = false;
         try {
-            channel = FileChannel.open(dir.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-            FileLock lock = channel.tryLock(LOCKED_BYTE, 1, false);
-            FileLock probe = lock == null ? null : channel.tryLock(FIRST_RENEWED_BYTE, 2, false);
-            if (probe == null) {
-                return null;
+            for (String name : dataFileNames) {
+                LockedFile file = LockedFile.tryLock(dir.resolve(name));
+                if (file == null) {
+                    return null;
+                }
+                lock.dataFiles.add(file);
             }
-            probe.release();
-            channel.truncate(0);
-            channel.write(ByteBuffer.wrap(currentPid().getBytes(StandardCharsets.US_ASCII)));
-            acquired = true;
-            return new DirectoryLock(dir, channel);
+            acquired = lock.tryLockPidFile();
+            return acquired ? lock : null;
         } finally {
             if (!acquired) {
-                if (channel != null) {
-                    channel.close();
-                }
-                LOCKED_DIRS.remove(dir);
+                lock.close();
             }
         }
     }
 
+    private boolean tryLockPidFile() throws IOException {
+        LockedFile file = LockedFile.tryLock(dir.resolve("lock"));
+        if (file == null) {
+            return false;
+        }
+        if (pidFile != null) {
+            pidFile.close();
+        }
+        pidFile = file;
+        file.replaceContent(currentPid());
+        return true;
+    }
+
     private void renewUntilClosed() {
-        while (channel.isOpen()) {
-            renew();
+        while (renew()) {
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RENEWAL_INTERVAL_MS));
         }
     }
 
-    /** Moves the renewed lock to its other byte, without a moment in which both are free. */
-    private synchronized void renew() {
-        FileLock previous = renewedLock;
-        boolean holdsFirst = previous != null && previous.position() == FIRST_RENEWED_BYTE;
-        try {
-            FileLock next = channel.tryLock(FIRST_RENEWED_BYTE + (holdsFirst ? 1 : 0), 1, false);
-            if (next != null) {
-                renewedLock = next;
-                if (previous != null) {
-                    previous.release();
-                }
-            }
-        } catch (IOException e) {
-            // The lock has been closed, or the next renewal tries again.
+    /** Renews the locks, or returns false if they have been closed. */
+    private synchronized boolean renew() {
+        if (pidFile == null) {
+            return false;
         }
+        try {
+            for (LockedFile file : dataFiles) {
+                file.renew();
+            }
+            pidFile.renew();
+            // Wait for one interval, because a new file would make the deletion of the whole directory fail.
+            boolean isUnlinked = pidFile.isUnlinked();
+            boolean isRestored = isUnlinked && wasPidFileUnlinked && tryLockPidFile();
+            wasPidFileUnlinked = isUnlinked && !isRestored;
+        } catch (IOException | OverlappingFileLockException e) {
+            // The next renewal tries again.
+        }
+        return true;
     }
 
     private static String currentPid() {
@@ -143,10 +150,10 @@ public final class DirectoryLock implements AutoCloseable {
 
     @Override
     public synchronized void close() {
-        try {
-            channel.close();
-        } catch (IOException e) {
-            // The lock is released when the process exits, at the latest.
+        dataFiles.forEach(LockedFile::close);
+        if (pidFile != null) {
+            pidFile.close();
+            pidFile = null;
         }
         LOCKED_DIRS.remove(dir);
     }

@@ -10,6 +10,7 @@ import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -27,10 +28,7 @@ final class DirectoryLockRangeTest {
 
     @Test
     void D15_lockReturnsAfterOwnerClosesAnotherDescriptor(@TempDir Path dir) throws Exception {
-        String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
-        Process owner = new ProcessBuilder(
-                        java, "-cp", System.getProperty("java.class.path"), Owner.class.getName(), dir.toString())
-                .start();
+        Process owner = startProcess(Owner.class, dir);
         try {
             assertThat(owner.inputReader().readLine()).isEqualTo(Long.toString(owner.pid()));
             await().untilAsserted(() -> assertThatThrownBy(
@@ -40,6 +38,47 @@ final class DirectoryLockRangeTest {
             owner.destroyForcibly().waitFor();
         }
         DirectoryLock.acquire(dir, 10_000).close();
+    }
+
+    @Tag("ci")
+    @Test
+    void D15_deletedLockFileAdmitsNoSecondProcessAndIsRestored(@TempDir Path dir) throws Exception {
+        Process owner = startProcess(StorageOwner.class, dir);
+        try {
+            assertThat(owner.inputReader().lines().anyMatch("open"::equals)).isTrue();
+            Files.delete(dir.resolve("lock"));
+            assertThatThrownBy(() -> openStorage(dir).close()).hasMessageContaining("is in use by process");
+            // Older releases and the cluster commands check only the file "lock".
+            await().untilAsserted(() -> assertThatThrownBy(
+                            () -> DirectoryLock.acquire(dir, 0).close())
+                    .hasMessageEndingWith("is in use by process " + owner.pid()));
+        } finally {
+            owner.destroyForcibly().waitFor();
+        }
+        openStorage(dir).close();
+    }
+
+    private static Storage openStorage(Path dir) {
+        return Storage.open(dir, StorageContract.DELHI_IDENTITY, DiskFixture.CONFIG);
+    }
+
+    private static Process startProcess(Class<?> main, Path dir) throws IOException {
+        String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+        return new ProcessBuilder(java, "-cp", System.getProperty("java.class.path"), main.getName(), dir.toString())
+                .start();
+    }
+
+    /** A process that keeps a storage open. */
+    static final class StorageOwner {
+        private StorageOwner() {}
+
+        public static void main(String[] args) throws IOException {
+            Storage storage = openStorage(Path.of(args[0]));
+            try (storage) {
+                System.out.println("open");
+                System.in.readAllBytes();
+            }
+        }
     }
 
     /** A process that locks a directory and then reads the lock file, which releases its POSIX locks. */
