@@ -43,6 +43,9 @@ final class LogManager {
     /** The WAL segment that was current when the last flush of the tables started. */
     private long lastCheckpointSegment;
 
+    /** The WAL segment that was current when the durability mark was last synced. */
+    private long lastMarkedSegment;
+
     LogManager(
             WriteAheadLog wal,
             MetadataStore metadataStore,
@@ -110,9 +113,16 @@ final class LogManager {
     /**
      * Records, outside the WAL, the position up to which the WAL is durable (the durability mark). This must be the
      * last step, so that a crash cannot hide data loss that was detected at startup.
+     *
+     * <p>The mark is synced once per segment. Otherwise, a WAL whose last file is deleted or zeroed would look complete
+     * after a power failure (HAZARDS D4).
      */
     void recordSyncedWalPosition() {
         metadataStore.recordSyncedWalPosition(wal.durablePosition());
+        if (lastMarkedSegment != wal.currentSegment()) {
+            metadataStore.syncDurabilityMark();
+            lastMarkedSegment = wal.currentSegment();
+        }
     }
 
     /**

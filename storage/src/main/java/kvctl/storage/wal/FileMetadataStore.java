@@ -2,7 +2,9 @@ package kvctl.storage.wal;
 
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.MappedByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -32,9 +34,7 @@ public final class FileMetadataStore implements MetadataStore {
     private final Path hardStatePath;
     private final RandomAccessFile file;
     private final ByteBuffer storedMark;
-
-    /** Replaces the mapping on Windows, which cannot delete a file until a garbage collection has unmapped it. */
-    private final @Nullable RandomAccessFile unmappedMarkFile;
+    private final RandomAccessFile markFile;
 
     private final byte[] markBytes = new byte[MARK_BYTES];
     private final ByteBuffer markBuffer = ByteBuffer.wrap(markBytes);
@@ -51,17 +51,17 @@ public final class FileMetadataStore implements MetadataStore {
         }
         // A killed process may have left unsynced data, which must be durable before the node acts on it.
         PlatformFiles.sync(file, hardStatePath);
-        RandomAccessFile markFile = PlatformFiles.open(dir.resolve("mark"), "rw");
+        markFile = PlatformFiles.open(dir.resolve("mark"), "rw");
+        if (markFile.length() < MARK_BYTES) {
+            PlatformFiles.sync(dir);
+        }
         if (OperatingSystem.IS_WINDOWS) {
-            unmappedMarkFile = markFile;
+            // Windows cannot delete a mapped file until a garbage collection has unmapped it.
             storedMark = ByteBuffer.allocate(MARK_BYTES);
             markFile.setLength(MARK_BYTES);
             markFile.readFully(storedMark.array());
         } else {
-            unmappedMarkFile = null;
-            try (markFile) {
-                storedMark = markFile.getChannel().map(FileChannel.MapMode.READ_WRITE, 0, MARK_BYTES);
-            }
+            storedMark = markFile.getChannel().map(FileChannel.MapMode.READ_WRITE, 0, MARK_BYTES);
         }
     }
 
@@ -139,9 +139,9 @@ public final class FileMetadataStore implements MetadataStore {
         if (!storedMark.equals(markBuffer)) {
             storedMark.put(0, markBytes);
             try {
-                if (unmappedMarkFile != null) {
-                    unmappedMarkFile.seek(0);
-                    unmappedMarkFile.write(markBytes);
+                if (OperatingSystem.IS_WINDOWS) {
+                    markFile.seek(0);
+                    markFile.write(markBytes);
                 }
             } catch (IOException e) {
                 throw new StorageException("can't write " + dir.resolve("mark") + ": " + e.getMessage(), e);
@@ -150,8 +150,24 @@ public final class FileMetadataStore implements MetadataStore {
     }
 
     @Override
+    public void syncDurabilityMark() {
+        try {
+            faults.interceptIo("syncMark", () -> {
+                if (storedMark instanceof MappedByteBuffer mapping) {
+                    mapping.force();
+                }
+                if (!PlatformFiles.IS_DSYNC_DURABLE) {
+                    PlatformFiles.sync(markFile, dir.resolve("mark"));
+                }
+            });
+        } catch (IOException | UncheckedIOException e) {
+            throw new StorageException("can't write " + dir.resolve("mark") + ": " + e.getMessage(), e);
+        }
+    }
+
+    @Override
     public void close() {
-        try (unmappedMarkFile) {
+        try (markFile) {
             file.close();
         } catch (IOException e) {
             // A failure to close is harmless, because every write has already been synced.

@@ -25,6 +25,7 @@ public final class FileWalSegments implements WalSegments {
     private final int segmentBytes;
     private final DiskFaultHook faults;
     private final List<RandomAccessFile> files = new CopyOnWriteArrayList<>();
+    private final List<RandomAccessFile> truncatedFiles = new CopyOnWriteArrayList<>();
 
     public FileWalSegments(Path dir, int segmentBytes, DiskFaultHook faults) throws IOException {
         this.dir = dir;
@@ -47,8 +48,8 @@ public final class FileWalSegments implements WalSegments {
     }
 
     /**
-     * Opens the segment file with the next number. A missing file is created empty, and a truncated file is extended to
-     * full size with its remaining content intact.
+     * Opens the segment file with the next number. A missing file is created empty, and a truncated file keeps its length
+     * until it is written, so that a crash during startup cannot hide the truncation (HAZARDS D4).
      */
     private void openNextFile() throws IOException {
         Path path = segmentFilePath(files.size());
@@ -57,7 +58,7 @@ public final class FileWalSegments implements WalSegments {
         }
         RandomAccessFile file = PlatformFiles.open(path, PlatformFiles.IS_DSYNC_DURABLE ? "rwd" : "rw");
         if (file.length() < segmentBytes) {
-            file.setLength(segmentBytes);
+            truncatedFiles.add(file);
         }
         files.add(file);
         if (!PlatformFiles.IS_DSYNC_DURABLE) {
@@ -100,18 +101,29 @@ public final class FileWalSegments implements WalSegments {
     @Override
     public int read(int fileIndex, byte[] target) {
         try {
-            files.get(fileIndex).seek(0);
-            files.get(fileIndex).readFully(target);
-            return target.length;
+            RandomAccessFile file = files.get(fileIndex);
+            int length = isTruncated(fileIndex) ? (int) file.length() : target.length;
+            file.seek(0);
+            file.readFully(target, 0, length);
+            return length;
         } catch (IOException e) {
             throw new StorageException("can't read " + segmentFilePath(fileIndex) + ": " + e.getMessage(), e);
         }
     }
 
     @Override
+    public boolean isTruncated(int fileIndex) {
+        return truncatedFiles.contains(files.get(fileIndex));
+    }
+
+    @Override
     public void write(int fileIndex, int offset, byte[] batch, int length) {
         try {
             faults.beforeIo("writeJournal");
+            if (truncatedFiles.remove(files.get(fileIndex))) {
+                files.get(fileIndex).setLength(segmentBytes);
+                PlatformFiles.sync(files.get(fileIndex), segmentFilePath(fileIndex));
+            }
             faults.interceptIo("syncJournal", () -> {
                 files.get(fileIndex).seek(offset);
                 files.get(fileIndex).write(batch, 0, length);

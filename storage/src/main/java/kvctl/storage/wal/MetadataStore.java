@@ -24,8 +24,8 @@ public interface MetadataStore extends AutoCloseable {
     void writeValue(String name, byte[] content);
 
     /**
-     * Returns the last position passed to {@link #recordSyncedWalPosition(long)}. After a power failure, the result may be an
-     * older position or 0.
+     * Returns the last position passed to {@link #recordSyncedWalPosition(long)}. After a power failure, the result may be as
+     * old as the last {@link #syncDurabilityMark}. It is 0 if the mark is corrupt or missing.
      */
     long readSyncedWalPosition();
 
@@ -34,6 +34,9 @@ public interface MetadataStore extends AutoCloseable {
      * necessarily a power failure.
      */
     void recordSyncedWalPosition(long position);
+
+    /** Makes the recorded position survive a power failure. */
+    default void syncDurabilityMark() {}
 
     @Override
     void close();

@@ -16,10 +16,15 @@ public interface WalSegments extends AutoCloseable {
      * Reads the content of a segment file.
      *
      * @param target a buffer of the size of one file
-     * @return the number of bytes read; nothing was ever written beyond this offset, and the rest of {@code target} is
+     * @return the number of bytes read; the file has no data beyond this offset, and the rest of {@code target} is
      *     undefined
      */
     int read(int file, byte[] target);
+
+    /** Returns true if a file is shorter than it was created, which no crash can cause. The next write extends it. */
+    default boolean isTruncated(int file) {
+        return false;
+    }
 
     /**
      * Writes bytes to a segment file. They are durable on return, but a crash during the write can leave any subset of

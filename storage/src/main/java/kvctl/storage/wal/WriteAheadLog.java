@@ -142,7 +142,20 @@ public final class WriteAheadLog {
         }
         long corruptUpTo = replay(listener, bytes);
         preallocateIfNeeded();
-        return segments.firstKey() <= firstNeededSegment && corruptUpTo <= firstNeededSegment * files.segmentBytes();
+        return segments.firstKey() <= firstNeededSegment
+                && corruptUpTo <= firstNeededSegment * files.segmentBytes()
+                && !isTailTruncated(bytes);
+    }
+
+    /**
+     * Returns true if the last segment's file was truncated, unless the rest of it shows that no batch followed the last
+     * valid one. Losses in other files are revealed by later batches or by the durability mark.
+     */
+    private boolean isTailTruncated(byte[] bytes) {
+        int fileIndex = segments.get(segment);
+        return files.isTruncated(fileIndex)
+                && (files.read(fileIndex, bytes) < offset + HEADER_BYTES
+                        || readBatchPosition(bytes, offset) == nextWritePosition());
     }
 
     /**
