@@ -64,7 +64,7 @@ final class QuorumLossTest {
 
     @Test
     void lossOfControllerAloneLeadsToAnOrdinaryBackup() {
-        QuorumLoss lost = new QuorumLoss("team", List.of("controller"), List.of(), List.of());
+        QuorumLoss lost = new QuorumLoss("team", List.of("controller"), List.of(), List.of(), false);
         assertThat(lost.describe()).contains("The keys are intact");
         assertThat(lost.recoveryHint("team", "kvctl"))
                 .contains("kvctl backup team.backup\n")

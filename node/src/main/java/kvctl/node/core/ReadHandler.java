@@ -1,6 +1,7 @@
 package kvctl.node.core;
 
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import kvctl.node.controller.Controller;
 import kvctl.node.kv.KvStateMachine;
@@ -132,9 +133,14 @@ final class ReadHandler implements RequestCallback.Handler {
                             : views.readPage(view.viewId(), view.from(), replicaManager.nowMs()));
             return;
         }
-        int groupId = view.shardId() < groups.shardCount() ? groups.groupIdForShard(view.shardId()) : ShardMap.NO_GROUP;
+        int groupId = ShardMap.NO_GROUP;
+        if (view.shardId() < groups.shardCount()) {
+            groupId = isStaleRead(pending)
+                    ? findGroupWithLatestCopy(view.shardId())
+                    : groups.groupIdForShard(view.shardId());
+        }
         boolean isLocal = groups.stateMachine(groupId) != null;
-        if (isLocal && pending.freshness() != null && pending.freshness().level() == Freshness.Level.STALE) {
+        if (isLocal && isStaleRead(pending)) {
             // A stale read does not involve the leader, so that it works even if the group has lost most of its disks
             // and cannot elect one.
             newRequestCallback(pending, groupId).onSuccess(0, null);
@@ -143,6 +149,25 @@ final class ReadHandler implements RequestCallback.Handler {
         } else {
             pending.respond(groups.noReplicaRejection(groupId));
         }
+    }
+
+    private static boolean isStaleRead(PendingRequest pending) {
+        return pending.freshness() != null && pending.freshness().level() == Freshness.Level.STALE;
+    }
+
+    /** Returns the local group with the latest complete copy of a shard, or the shard's usual group if none has one. */
+    private int findGroupWithLatestCopy(int shardId) {
+        int groupId = groups.groupIdForShard(shardId);
+        long bestRank = -1;
+        for (Map.Entry<Integer, KvStateMachine> each :
+                replicaManager.stateMachinesByGroup().entrySet()) {
+            long rank = each.getValue().reader().rankCopy(shardId);
+            if (rank > bestRank) {
+                bestRank = rank;
+                groupId = each.getKey();
+            }
+        }
+        return groupId;
     }
 
     /** Starts a linearizable read of the controller's state: a configuration, or the plan for a change. */
@@ -224,7 +249,7 @@ final class ReadHandler implements RequestCallback.Handler {
         } else if (request instanceof Request.MergedScan scan) {
             serveMergedScan(callback, scan, machine);
         } else if (request instanceof Request.ReadView view) {
-            pending.respond(views.open(machine, view.shardId(), replicaManager.nowMs()));
+            pending.respond(views.open(machine, view.shardId(), isStaleRead(pending), replicaManager.nowMs()));
         } else if (request instanceof Request.GetConfiguration get) {
             pending.respond(replicaManager.controllerStateMachine().configuration(get.number()));
         } else {

@@ -55,13 +55,17 @@ final class ShardSnapshotRegistry {
     /**
      * Opens a snapshot of the shard's current state and returns its first page. Must not be called inside a storage
      * transaction.
+     *
+     * @param allowsFrozen whether the reader accepts a frozen shard, which another group may have changed since
      */
-    Response open(KvStateMachine machine, int shardId, long nowMs) {
+    Response open(KvStateMachine machine, int shardId, boolean allowsFrozen, long nowMs) {
         if (openViews.size() >= MAX_OPEN_VIEWS) {
             return new Refused(
                     Code.BUSY, "The node already has " + MAX_OPEN_VIEWS + " shard snapshots open for readers.", 0);
         }
-        ShardSnapshot view = machine.reader().openShardView(shardId);
+        ShardSnapshot view = allowsFrozen
+                ? machine.reader().openCompleteCopy(shardId)
+                : machine.reader().openShardView(shardId);
         if (view == null) {
             return new Refused(Code.WRONG_GROUP, "Shard " + shardId + " is not served here.", 0);
         }

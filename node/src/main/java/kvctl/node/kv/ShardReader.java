@@ -255,10 +255,24 @@ public final class ShardReader {
      * shard. Must not be called during {@link KvStateMachine#apply}.
      */
     public @Nullable ShardSnapshot openShardView(int shardId) {
+        return shards.getOrDefault(shardId).isServed() ? openCompleteCopy(shardId) : null;
+    }
 
+    /** Opens a view like {@link #openShardView}, but also of a frozen shard whose deletion has not begun. */
+    public @Nullable ShardSnapshot openCompleteCopy(int shardId) {
         ShardMetadata shard = shards.getOrDefault(shardId);
-        return shard.isServed()
-                ? new ShardSnapshot(tables.openView(), rows, shard, groupId, tables.lastApplied(), nowMs.getAsLong())
-                : null;
+        return rankCopy(shardId) < 0
+                ? null
+                : new ShardSnapshot(tables.openView(), rows, shard, groupId, tables.lastApplied(), nowMs.getAsLong());
+    }
+
+    /**
+     * Returns a number that is higher for the more recent of two groups' copies of a shard, or -1 if this group has no
+     * complete copy. Within one migration, a target that serves the shard is more recent than the source.
+     */
+    public long rankCopy(int shardId) {
+        ShardMetadata shard = shards.getOrDefault(shardId);
+        boolean isComplete = shard.isServed() || (shard.status == ShardState.Status.FROZEN && !shard.dropping);
+        return isComplete ? 2 * shard.configNumber + (shard.status == ShardState.Status.SERVING ? 1 : 0) : -1;
     }
 }

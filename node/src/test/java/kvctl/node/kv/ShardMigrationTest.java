@@ -456,6 +456,9 @@ class ShardMigrationTest {
         assertThat(other.machine().stateHash()).isEqualTo(source.machine().stateHash());
 
         assertShardState(source, ShardState.Status.FROZEN, 2, 2);
+        assertThat(source.machine().reader().openCompleteCopy(SHARD))
+                .as("a backup must not read a partly deleted copy")
+                .isNull();
         assertThat(source.machine().readMigrationChunk(SHARD, 2, START, CHUNK_BYTES))
                 .isNull();
         source.restart();

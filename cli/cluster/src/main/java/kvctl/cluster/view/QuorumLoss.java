@@ -20,8 +20,14 @@ import org.jspecify.annotations.Nullable;
  * @param groups the names of the affected groups
  * @param survivors for each affected data group, the node with the most recent remaining copy; empty if no copy remains
  * @param unresponsive the members of these groups that do not respond, so that it is unknown what data they have
+ * @param needsPartialBackup whether some data groups, but not all, have no copy on any responding node
  */
-public record QuorumLoss(String clusterId, List<String> groups, List<String> survivors, List<String> unresponsive) {
+public record QuorumLoss(
+        String clusterId,
+        List<String> groups,
+        List<String> survivors,
+        List<String> unresponsive,
+        boolean needsPartialBackup) {
     /**
      * Finds the groups that have lost their quorum.
      *
@@ -33,6 +39,10 @@ public record QuorumLoss(String clusterId, List<String> groups, List<String> sur
                 .filter(group -> !keepsMajority(view, group, isAbsent))
                 .toList();
         boolean needsAbsentNodes = lost.stream().anyMatch(group -> keepsMajority(view, group, id -> false));
+        long groupsWithoutCopy = view.map().dataGroups().stream()
+                .filter(group -> lost.contains(group)
+                        && findMostUpToDateNode(view.nodes(), group.groupId()).isEmpty())
+                .count();
         return new QuorumLoss(
                 view.map().clusterId(),
                 lost.stream().map(ShardMap.Group::name).toList(),
@@ -50,7 +60,9 @@ public record QuorumLoss(String clusterId, List<String> groups, List<String> sur
                                 !node.isUp() && (isAbsent.test(node.info().nodeId()) || !needsAbsentNodes))
                         .map(node -> node.info().name())
                         .distinct()
-                        .toList());
+                        .toList(),
+                groupsWithoutCopy > 0
+                        && groupsWithoutCopy < view.map().dataGroups().size());
     }
 
     private static boolean keepsMajority(ClusterView view, ShardMap.Group group, IntPredicate isAbsent) {
@@ -144,18 +156,18 @@ public record QuorumLoss(String clusterId, List<String> groups, List<String> sur
         if (affectsOnlyController()) {
             return "backup " + file;
         }
-        return survivors.isEmpty() ? null : "backup " + file + " --from " + String.join(",", survivors);
+        String options = (survivors.isEmpty() ? "" : " --from " + String.join(",", survivors))
+                + (needsPartialBackup ? " --partial" : "");
+        return options.isEmpty() ? null : "backup " + file + options;
     }
 
     private String describeLocalRebuild(String cluster) {
         String file = cluster + ".backup";
         String backup = backupArguments(file);
         return backup == null
-                ? "kvctl cluster down " + cluster
-                        + " --purge, then kvctl cluster up starts again empty; first save the other groups, because "
-                        + "this deletes their data, too"
-                : "save the data and load it into a new cluster (add -f FILE to cluster up if a topology describes this"
-                        + " one):\n  kvctl " + backup + "\n  kvctl cluster down " + cluster
+                ? "kvctl cluster down " + cluster + " --purge, then kvctl cluster up starts again empty"
+                : "stop the writers, save the data and load it into a new cluster (add -f FILE to cluster up if a"
+                        + " topology describes this one):\n  kvctl " + backup + "\n  kvctl cluster down " + cluster
                         + " && kvctl cluster up --name " + cluster + "-2 --detach && kvctl restore " + file;
     }
 
@@ -163,7 +175,7 @@ public record QuorumLoss(String clusterId, List<String> groups, List<String> sur
         String backup = backupArguments("rest.backup");
         String name = clusterId + "-2";
         String kvctl = "\n  " + commandPrefix + " ";
-        return (backup == null ? "write" : "save the data, and write")
+        return (backup == null ? "write" : "stop the writers, save the data, and write")
                 + " the files of a new cluster (the format may also be k8s or compose):"
                 + (backup == null ? "" : kvctl + backup)
                 + kvctl + "topology export -f topology.yaml --format systemd --name " + name + " --out " + name

@@ -35,6 +35,9 @@ sealed interface BackupBlock {
     /** A page of keys and values that belong to the shard of the preceding {@link ShardStart}. */
     record Rows(List<Response.Row> rows) implements BackupBlock {}
 
+    /** Records that a partial backup leaves out a shard. Earlier rows of the shard must be ignored. */
+    record MissingShard(int id) implements BackupBlock {}
+
     /** The last block of a backup file. A file without it is truncated. */
     record EndMarker() implements BackupBlock {}
 
@@ -68,6 +71,9 @@ sealed interface BackupBlock {
                     out.varint(row.ttlMs());
                 }
             }
+        } else if (this instanceof MissingShard shard) {
+            out.u8(6);
+            out.varint(shard.id());
         } else {
             out.u8(4);
         }
@@ -98,6 +104,7 @@ sealed interface BackupBlock {
             case 2 -> new ShardStart(in.varint(Limits.MAX_SHARDS - 1), in.varint());
             case 3, 5 -> readRows(in, kind == 5);
             case 4 -> new EndMarker();
+            case 6 -> new MissingShard(in.varint(Limits.MAX_SHARDS - 1));
             default -> throw new ProtocolException("it has blocks of type " + kind);
         };
         in.end();

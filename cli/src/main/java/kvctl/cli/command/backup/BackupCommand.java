@@ -4,13 +4,15 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -26,8 +28,6 @@ import kvctl.protocol.BuildInfo;
 import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Response;
-import kvctl.protocol.Role;
-import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
@@ -53,7 +53,9 @@ import picocli.CommandLine.Parameters;
             "  Compress the backup:",
             "    kvctl backup - | gzip > cities.backup.gz",
             "  Save what n1 still has after the other nodes lost their disks:",
-            "    kvctl backup rest.backup --from n1"
+            "    kvctl backup rest.backup --from n1",
+            "  Save the other shards after a group lost all its disks:",
+            "    kvctl backup rest.backup --partial"
         })
 public final class BackupCommand implements Callable<Integer> {
     private static final byte[] FIRST_KEY = new byte[0];
@@ -76,14 +78,21 @@ public final class BackupCommand implements Callable<Integer> {
             description = "Save the data of these nodes (n1,n5), even for groups that lost most of their disks.")
     private @Nullable String from;
 
+    @Option(
+            names = "--partial",
+            description = "Leave out the shards of which no responding node has a copy. The file records them.")
+    private boolean allowsPartial;
+
     private ClusterConnection connection;
+    private List<Integer> fromNodeIds;
 
-    /**
-     * Maps a group id to the id of the node from which the group's shards are read. Groups without an entry are read
-     * from their leader.
-     */
-    private Map<Integer, Integer> sourceNodeByGroup;
+    /** Null in an ordinary backup, which reads each shard from its leader. */
+    private @Nullable BackupSources sources;
 
+    /** The source of the latest request for each shard. */
+    private final Map<Integer, BackupSources.Source> sourceByShard = new TreeMap<>();
+
+    private final List<Integer> missingShards = new ArrayList<>();
     private SnapshotPrefetcher snapshots;
     private KeyProgress progress;
     private long totalKeys;
@@ -105,10 +114,12 @@ public final class BackupCommand implements Callable<Integer> {
         long startNs = System.nanoTime();
         connection = shell.connection();
         NodeVersionChecker.requireNodesSupportCommand(connection, "backup");
-        ClusterView view =
-                from == null ? connection.fetchClusterView(null) : connection.fetchClusterViewWithFullTimeout();
-        sourceNodeByGroup =
-                from == null ? Map.of() : selectSourceNodes(view, ReadOptions.selectorToNodeIds(shell, from));
+        boolean isRescue = from != null || allowsPartial;
+        ClusterView view = isRescue ? connection.fetchClusterViewWithFullTimeout() : connection.fetchClusterView(null);
+        fromNodeIds = from == null ? List.of() : ReadOptions.selectorToNodeIds(shell, from);
+        sources = isRescue ? findSources(view) : null;
+        sourceByShard.clear();
+        missingShards.clear();
         totalKeys = view.nodes().stream()
                 .filter(ClusterView.Node::isUp)
                 .flatMap(node -> node.status().replicas().stream())
@@ -117,7 +128,7 @@ public final class BackupCommand implements Callable<Integer> {
                 .stream()
                 .mapToLong(keys -> keys)
                 .sum();
-        warnAboutUnappliedEntries(view);
+        warnAboutUnappliedEntries();
         progress = new KeyProgress(shell, "saved");
         savedKeys = 0;
         long bytes;
@@ -131,21 +142,62 @@ public final class BackupCommand implements Callable<Integer> {
             throw withRecoveryHint(e, view);
         }
         long ms = (System.nanoTime() - startNs) / 1_000_000;
-        notifyNodesOfBackup(view);
+        warnAboutLostTargets();
+        if (missingShards.isEmpty()) {
+            notifyNodesOfBackup(view);
+        } else {
+            printWarning(BackupSummary.describeMissingShards(missingShards));
+        }
         if (piped) {
             shell.printInfo(savedKeys + " keys saved, " + ByteSizeFormat.format(bytes) + " in " + Durations.format(ms));
-            return 0;
+        } else {
+            printResult(bytes, ms);
         }
-        try (RowWriter rows = shell.openConfirmationRowWriter(
-                "backup",
+        return 0;
+    }
+
+    private void printResult(long bytes, long ms) {
+        List<Column> columns = new ArrayList<>(List.of(
                 Column.ofText("file"),
                 Column.ofInteger("shards"),
                 Column.ofInteger("keys"),
                 Column.ofByteSize("file_bytes", "SIZE"),
-                Column.ofDurationMs("took_ms", "TIME"))) {
-            rows.writeRow(file, connection.shardMap().shardGroups().length, savedKeys, bytes, ms);
+                Column.ofDurationMs("took_ms", "TIME")));
+        int savedShards = connection.shardMap().shardGroups().length - missingShards.size();
+        List<Object> cells = new ArrayList<>(List.of(file, savedShards, savedKeys, bytes, ms));
+        if (allowsPartial) {
+            columns.add(Column.ofInteger("missing_shards"));
+            cells.add(missingShards.size());
         }
-        return 0;
+        try (RowWriter rows = shell.openConfirmationRowWriter("backup", columns.toArray(Column[]::new))) {
+            rows.writeRow(cells.toArray());
+        }
+    }
+
+    private BackupSources findSources(ClusterView view) {
+        return new BackupSources(
+                view,
+                fromNodeIds,
+                id -> connection.sendAndAwait(client -> client.admin().shardsAsync(id)));
+    }
+
+    private void warnAboutLostTargets() {
+        Map<String, List<Integer>> shardsByTarget = new TreeMap<>();
+        sourceByShard.forEach((shard, source) -> {
+            if (source.lostTarget() != null && !missingShards.contains(shard)) {
+                shardsByTarget
+                        .computeIfAbsent(source.lostTarget(), name -> new ArrayList<>())
+                        .add(shard);
+            }
+        });
+        shardsByTarget.forEach((target, shards) -> printWarning("Saved " + DiagnosisText.shardNumbers(shards)
+                + " from the copy that was frozen for the move to " + target + ". " + target
+                + " is unavailable and may have accepted later writes, which are not in the backup."));
+    }
+
+    /** Prints a warning about missing data, which {@code --quiet} does not suppress. */
+    private void printWarning(String text) {
+        shell.console().printErr(shell.formatInfo(text));
     }
 
     /** Replaces the hint of a failure with the way to save the data of groups that have lost their majority. */
@@ -157,39 +209,12 @@ public final class BackupCommand implements Callable<Integer> {
         String hint = from == null || !List.of(from.split(",")).containsAll(lost.survivors())
                 ? lost.recoveryHint(
                         connection.targetCluster().name(), shell.settings().commandPrefix())
-                : "no node that responds has this shard; start one that has it, or restore your latest backup into a new cluster";
+                : "no node that responds has this shard; start one that has it, or "
+                        + (allowsPartial
+                                ? "restore your latest backup into a new cluster"
+                                : "add --partial to save the other shards");
         String message = "The backup failed, because there is no majority in " + String.join(", ", lost.groups()) + ".";
         return new UserException(ExitCode.of(failure.code().exitCode()), message, hint, failure);
-    }
-
-    /**
-     * Chooses the groups to read from one of the nodes given with {@code --from}, and returns the source node id by
-     * group id. A given node is used only if it may have data that no leader has: either the group has no leader, or
-     * the node's replica has diverged by committing different entries. All other groups are read from their leader,
-     * which has all committed data.
-     *
-     * @throws KvException if one of the given nodes does not respond, because it may be the only one that has the data
-     */
-    static Map<Integer, Integer> selectSourceNodes(ClusterView view, List<Integer> nodeIds) {
-        List<ClusterView.Node> requestedNodes = nodeIds.stream().map(view::node).toList();
-        for (ClusterView.Node node : requestedNodes) {
-            if (!node.isUp()) {
-                throw node.problem();
-            }
-        }
-        Map<Integer, Integer> sourceNodeByGroup = new HashMap<>();
-        for (ShardMap.Group group : view.groups()) {
-            int groupId = group.groupId();
-            List<ClusterView.Node> candidates = requestedNodes.stream()
-                    .filter(node -> node.replica(groupId) != null)
-                    .filter(node -> view.leader(groupId) == null
-                            || node.replica(groupId).is(Role.DIVERGED))
-                    .toList();
-            QuorumLoss.findMostUpToDateNode(candidates, groupId)
-                    .ifPresent(
-                            node -> sourceNodeByGroup.put(groupId, node.info().nodeId()));
-        }
-        return sourceNodeByGroup;
     }
 
     /**
@@ -209,11 +234,8 @@ public final class BackupCommand implements Callable<Integer> {
      * Warns if a source replica has unapplied log entries, which are not backed up. They may have been committed, but
      * there is no leader to confirm that.
      */
-    private void warnAboutUnappliedEntries(ClusterView view) {
-        long entries = sourceNodeByGroup.entrySet().stream()
-                .map(source -> view.node(source.getValue()).replica(source.getKey()))
-                .mapToLong(replica -> replica.lastLogIndex() - replica.lastApplied())
-                .sum();
+    private void warnAboutUnappliedEntries() {
+        long entries = sources == null ? 0 : sources.countUnappliedEntries();
         if (entries > 0) {
             shell.printInfo(from + " can't tell whether the last " + entries
                     + " entries of its logs were acknowledged, so they are not saved.");
@@ -245,9 +267,19 @@ public final class BackupCommand implements Callable<Integer> {
         String cluster = connection.shardMap().clusterId();
         out.write(new BackupBlock.FileHeader(cluster, BuildInfo.CURRENT.version(), System.currentTimeMillis(), shards));
         snapshots = new SnapshotPrefetcher(
-                connection, shards, this::requestFirstPage, () -> shell.clock().nowNs() / 1_000_000);
+                connection,
+                shards,
+                this::isOmitted,
+                this::requestFirstPage,
+                () -> shell.clock().nowNs() / 1_000_000);
         for (int shard = 0; shard < shards; shard++) {
             savedKeys += saveShardWithRetries(shard, out);
+        }
+        if (missingShards.size() == shards) {
+            throw new UserException(
+                    ExitCode.NO_QUORUM,
+                    "The backup failed, because no responding node has a copy of any shard.",
+                    "start a node that has data, or restore your latest backup into a new cluster");
         }
         out.finish();
     }
@@ -259,6 +291,11 @@ public final class BackupCommand implements Callable<Integer> {
     private long saveShardWithRetries(int shard, BackupWriter out) throws IOException {
         for (int attempt = 1; ; attempt++) {
             Result firstPage = openSnapshot(shard);
+            if (firstPage == null) {
+                out.write(new BackupBlock.MissingShard(shard));
+                missingShards.add(shard);
+                return 0;
+            }
             try {
                 return saveShard(shard, firstPage, out);
             } catch (KvException e) {
@@ -272,20 +309,64 @@ public final class BackupCommand implements Callable<Integer> {
         }
     }
 
-    /** Returns the first page of a shard's snapshot. Without --timeout, this waits for an election. */
-    private Result openSnapshot(int shard) {
+    private boolean isOmitted(int shard) {
+        return allowsPartial && sources.isLost(shard);
+    }
+
+    /**
+     * Returns the first page of a shard's snapshot, or null if the shard is left out. Without --timeout, this waits for
+     * an election.
+     */
+    private @Nullable Result openSnapshot(int shard) {
         return shell.retry(
                 shell.settings().timeoutOrDefault(ClusterView.ELECTION_WAIT_MS),
                 RETRY_DELAY_MS,
                 ClusterConnection::isRetryable,
-                last -> snapshots.awaitFirstPage(shard));
+                last -> tryOpenSnapshot(shard));
+    }
+
+    private @Nullable Result tryOpenSnapshot(int shard) {
+        try {
+            return isOmitted(shard) ? null : snapshots.awaitFirstPage(shard);
+        } catch (KvException e) {
+            if (sources == null || !e.code().retryable()) {
+                throw e;
+            }
+            // The shard may have moved, or its node may have failed, since the sources were chosen.
+            sources = findSources(connection.fetchClusterViewWithFullTimeout());
+            BackupSources.Source source = sources.select(shard);
+            if (isOmitted(shard)) {
+                return null;
+            } else if (!source.equals(sourceByShard.get(shard))) {
+                return snapshots.awaitFirstPage(shard);
+            } else if (source.lostTarget() == null || e.code() != KvException.Code.NO_LEADER) {
+                throw e;
+            }
+            reportRefusedFrozenCopy(shard, connection.shardMap().nodeName(source.nodeId()), e);
+            return null;
+        }
+    }
+
+    /** Fails because a node refuses to read the only copy of a shard, or only warns if the backup may be partial. */
+    private void reportRefusedFrozenCopy(int shard, String node, KvException refusal) {
+        String problem = node + " cannot read its frozen copy of shard " + shard
+                + ": it runs an older release, or it has begun to delete the copy.";
+        if (!allowsPartial) {
+            throw new UserException(
+                    ExitCode.of(refusal.code().exitCode()),
+                    problem,
+                    "restart " + node + " with this release, or add --partial to save the other shards",
+                    refusal);
+        }
+        printWarning(problem);
     }
 
     private CompletableFuture<Result> requestFirstPage(int shard) {
-        ShardMap.Group owner = connection.shardMap().owner(shard);
-        int source = owner == null ? 0 : sourceNodeByGroup.getOrDefault(owner.groupId(), 0);
-        Reads reads = source == 0 ? null : Reads.STALE;
-        return connection.send(client -> client.with(reads).admin().snapshotPageAsync(shard, source, 0, FIRST_KEY));
+        BackupSources.Source source = sources == null ? BackupSources.Source.LEADER : sources.select(shard);
+        sourceByShard.put(shard, source);
+        Reads reads = source.isStale() ? Reads.STALE : null;
+        return connection.send(
+                client -> client.with(reads).admin().snapshotPageAsync(shard, source.nodeId(), 0, FIRST_KEY));
     }
 
     private long saveShard(int shard, Result first, BackupWriter out) throws IOException {

@@ -138,13 +138,20 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         } catch (Shell.CancelledException e) {
             throw cancelledError(isStream, e);
         }
-        try (RowWriter rows = shell.openConfirmationRowWriter(
-                "restore",
+        List<Column> columns = new ArrayList<>(List.of(
                 Column.ofText("file"),
                 Column.ofInteger("shards"),
                 Column.ofInteger("keys"),
-                Column.ofDurationMs("took_ms", "TIME"))) {
-            rows.writeRow(file, shards, restoredKeys, (System.nanoTime() - startNs) / 1_000_000);
+                Column.ofDurationMs("took_ms", "TIME")));
+        List<Object> cells =
+                new ArrayList<>(List.of(file, shards, restoredKeys, (System.nanoTime() - startNs) / 1_000_000));
+        if (!summary.missingShards().isEmpty()) {
+            shell.console().printErr(shell.formatInfo(BackupSummary.describeMissingShards(summary.missingShards())));
+            columns.add(Column.ofInteger("missing_shards"));
+            cells.add(summary.missingShards().size());
+        }
+        try (RowWriter rows = shell.openConfirmationRowWriter("restore", columns.toArray(Column[]::new))) {
+            rows.writeRow(cells.toArray());
         }
         return 0;
     }

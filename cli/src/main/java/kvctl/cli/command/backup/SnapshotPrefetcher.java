@@ -4,6 +4,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.client.KvException;
@@ -23,6 +24,7 @@ final class SnapshotPrefetcher {
 
     private final ClusterConnection connection;
     private final int shardCount;
+    private final IntPredicate isOmitted;
     private final IntFunction<CompletableFuture<Result>> requestFirstPage;
     private final LongSupplier nowMs;
     private final Map<Integer, Prefetch> prefetches = new HashMap<>();
@@ -32,10 +34,12 @@ final class SnapshotPrefetcher {
     SnapshotPrefetcher(
             ClusterConnection connection,
             int shardCount,
+            IntPredicate isOmitted,
             IntFunction<CompletableFuture<Result>> requestFirstPage,
             LongSupplier nowMs) {
         this.connection = connection;
         this.shardCount = shardCount;
+        this.isOmitted = isOmitted;
         this.requestFirstPage = requestFirstPage;
         this.nowMs = nowMs;
     }
@@ -51,7 +55,9 @@ final class SnapshotPrefetcher {
         Result first = connection.await(isUsable ? prefetch.firstPage : requestFirstPage.apply(shard));
         if (!((Response.ViewPage) first.response()).page().more()) {
             for (int next = shard + 1; next < shardCount && next <= shard + MAX_PREFETCHED_SHARDS; next++) {
-                prefetches.computeIfAbsent(next, id -> new Prefetch(requestFirstPage.apply(id), nowMs.getAsLong()));
+                if (!isOmitted.test(next)) {
+                    prefetches.computeIfAbsent(next, id -> new Prefetch(requestFirstPage.apply(id), nowMs.getAsLong()));
+                }
             }
         }
         return first;

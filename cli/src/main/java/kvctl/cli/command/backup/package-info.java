@@ -32,6 +32,8 @@
  * <tr><td>4 end marker</td><td>no fields; a file without it is truncated</td></tr>
  * <tr><td>5 rows with TTLs</td><td>replaces type 3 if any key has a TTL: key, value, version, remaining TTL in ms (0
  * for none)</td></tr>
+ * <tr><td>6 missing shard</td><td>shard id; supersedes all earlier rows of this shard. Only a partial backup has this
+ * block, so a release that cannot report the missing shards refuses the file.</td></tr>
  * </table>
  */
 package kvctl.cli.command.backup;

@@ -67,15 +67,15 @@ final class BackupCommandTest {
                 appliedIndexAndRoles(9, "leader", "leader", "wiped"),
                 appliedIndexAndRoles(7, "follower", "diverged", "candidate"),
                 appliedIndexAndRoles(8, "follower", "follower", "candidate"));
-        assertThat(BackupCommand.selectSourceNodes(view, List.of(2)))
+        assertThat(BackupSources.selectSourceNodes(view, List.of(2)))
                 .containsOnlyKeys(2, 3)
                 .containsValue(2);
-        assertThat(BackupCommand.selectSourceNodes(view, List.of(2, 3)))
+        assertThat(BackupSources.selectSourceNodes(view, List.of(2, 3)))
                 .as("the node that has applied more entries is chosen")
                 .containsEntry(3, 3)
                 .containsEntry(2, 2)
                 .hasSize(2);
-        assertThat(BackupCommand.selectSourceNodes(view, List.of(1)))
+        assertThat(BackupSources.selectSourceNodes(view, List.of(1)))
                 .as("n1 has no data that a leader is missing")
                 .isEmpty();
     }
@@ -84,7 +84,7 @@ final class BackupCommandTest {
     void backupFailsIfSourceNodeIsUnreachable() {
         ClusterView view =
                 createClusterView(appliedIndexAndRoles(9, "leader", "leader", "leader"), appliedIndexAndRoles(0));
-        assertThatThrownBy(() -> BackupCommand.selectSourceNodes(view, List.of(2)))
+        assertThatThrownBy(() -> BackupSources.selectSourceNodes(view, List.of(2)))
                 .isInstanceOf(KvException.class);
     }
 }
