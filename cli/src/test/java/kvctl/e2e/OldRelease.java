@@ -3,8 +3,10 @@ package kvctl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import kvctl.cli.BuildArtifacts;
 
 /** Provides the executables of earlier releases, which it builds from the Git history. */
@@ -24,6 +26,15 @@ final class OldRelease {
             return Path.of(System.getProperty(property));
         }
         Path directory = Files.createDirectories(BuildArtifacts.COMMAND.resolveSibling("release-" + commit));
+        // Test classes in other JVMs may need the same release at the same time.
+        try (FileChannel lockFile = FileChannel.open(
+                directory.resolve("build.lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+            lockFile.lock();
+            return buildIfMissing(commit, directory);
+        }
+    }
+
+    private static Path buildIfMissing(String commit, Path directory) throws Exception {
         Path command = directory.resolve("cli/target/kvctl");
         if (!Files.exists(command)) {
             String archive = "git -C \"$0\" archive -o \"$PWD/sources.tar\" " + commit;
