@@ -57,6 +57,9 @@ final class ConnectionManager {
         default void onConnectionFailed(NodeLink node, ConnectionManager connections) {}
 
         default void onUnresponsiveLeaderReplaced(NodeLink node, ConnectionManager connections) {}
+
+        /** Called when the client has adopted the cluster that it found at a configured endpoint. */
+        default void onClusterReplaced(NodeLink endpoint) {}
     }
 
     static final long NOT_SENT = -1;
@@ -530,16 +533,21 @@ final class ConnectionManager {
     /**
      * Handles a node of another cluster that has this one's name. The client moves to that cluster only if its own has
      * disappeared, because the node may merely have taken the port of one that is down. A provisional cluster is also
-     * given up if it has fewer nodes than the other one.
+     * given up if it has fewer nodes than the other one. Only a configured endpoint can lead to another cluster: behind a
+     * tunnel, the addresses in the shard map may belong to an unrelated cluster on the client's own machine.
      */
     private void onOtherClusterReached(NodeLink node, HelloReply.Accepted hello) {
         node.lifetimeId = hello.lifetimeId();
         otherClusterSinceMs = Math.min(otherClusterSinceMs, transport.nowMs());
         int nodesNeededToStay = isClusterProvisional ? countNodesOfOtherCluster(node) : 1;
         int ownNodes = probeOwnNodes(node);
-        if (hello.map() == null || ownNodes >= nodesNeededToStay) {
+        boolean mayLeave = hello.map() != null && ownNodes < nodesNeededToStay;
+        if (!mayLeave || !endpoints.contains(linksByAddress.get(node.dialedAddress))) {
             node.link.close();
             onDisconnected(node, Transport.Closed.LOST, describeNamesake());
+            if (mayLeave) {
+                connectIdleEndpoints();
+            }
             return;
         }
         for (NodeLink link : linksByAddress.values()) {
@@ -558,7 +566,20 @@ final class ConnectionManager {
         watermarks = null;
         leaders.clear();
         setShardMap(hello.map());
+        health.onClusterReplaced(node);
         listener.onClusterReplaced(ownNodes > 0);
+    }
+
+    /** Connects to the configured addresses themselves, and not to any loopback ports that may stand for them. */
+    private void connectIdleEndpoints() {
+        for (NodeLink endpoint : endpoints) {
+            if (endpoint.state == NodeLink.State.IDLE) {
+                endpoint.state = NodeLink.State.CONNECTING;
+                endpoint.connectStartedMs = transport.nowMs();
+                openConnection(endpoint, endpoint.address);
+                scheduler.checkNoLaterThan(endpoint.connectStartedMs + config.requestTimeoutMs());
+            }
+        }
     }
 
     private String describeNamesake() {

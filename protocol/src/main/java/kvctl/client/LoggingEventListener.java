@@ -84,6 +84,15 @@ final class LoggingEventListener extends ClientEventListener {
         reportNodeFailure(node, "did not respond and has been replaced", connections);
     }
 
+    @Override
+    public void onClusterReplaced(NodeLink endpoint) {
+        log(
+                Level.WARNING,
+                "The endpoint " + endpoint.dialedAddress
+                        + " now belongs to another cluster with the same name. Requests go to that cluster.",
+                null);
+    }
+
     private void reportNodeFailure(NodeLink node, String problem, ConnectionManager connections) {
         if (limitersByNode.size() > 2 * connections.allLinks().size()) {
             forgetRemovedNodes(connections);

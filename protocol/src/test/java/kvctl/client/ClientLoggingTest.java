@@ -40,6 +40,20 @@ class ClientLoggingTest {
     }
 
     @Test
+    void adoptingAnotherClusterIsAWarning() {
+        for (long lifetimeId : new long[] {1_000_000_001L, 1_000_000_002L}) {
+            net.nodes.values().forEach(node -> {
+                node.lifetimeId = lifetimeId;
+                net.dropConnections(node);
+            });
+            net.awaitResult(client.getAsync("secret"));
+        }
+        assertThat(log.visible)
+                .filteredOn(line -> line.startsWith("WARNING The endpoint 127.0.0.1:1001 now belongs"))
+                .hasSize(1);
+    }
+
+    @Test
     void pausedLeaderIsOneWarning() {
         net.nodeState(1).paused = true;
         cluster.leaderId = 2;

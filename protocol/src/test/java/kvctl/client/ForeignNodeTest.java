@@ -9,6 +9,7 @@ import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests which cluster a client chooses when some nodes have the data of an earlier cluster with the same name. */
 class ForeignNodeTest {
@@ -52,6 +53,28 @@ class ForeignNodeTest {
 
         assertThat(net.awaitFailure(client.putAsync("k", "w"))).hasMessageContaining("another cluster");
         assertThat(net.cluster.appliedWrites).isEqualTo(1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void clientAdoptsAnotherClusterOnlyThroughItsEndpoint(boolean isTunnelUp) {
+        VirtualTransport net = createNetwork(1, List.of());
+        net.nodes.put("localhost:9000", net.nodeState(2));
+        KvClient client = KvClient.builder().endpoints("localhost:9000").build(net);
+        net.awaitResult(client.putAsync("k", "v"));
+        if (!isTunnelUp) {
+            net.nodes.remove("localhost:9000");
+        }
+        net.nodes.values().forEach(node -> {
+            node.lifetimeId = EARLIER;
+            net.dropConnections(node);
+        });
+        net.runUntil(client.getAsync("k")::isDone, 60_000);
+
+        net.runUntil(client.putAsync("k", "w")::isDone, 60_000);
+
+        assertThat(client.admin().lifetimeId()).isEqualTo(isTunnelUp ? EARLIER : CURRENT);
+        assertThat(net.cluster.appliedWrites).isEqualTo(isTunnelUp ? 2 : 1);
     }
 
     /** The outcome of the last contact between a client and a running node of its cluster. */
