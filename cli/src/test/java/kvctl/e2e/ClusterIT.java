@@ -167,7 +167,7 @@ final class ClusterIT {
     /** Detached nodes must survive this, because build servers and {@code timeout} terminate entire process groups. */
     @Test
     void detachedNodesSurviveTerminationOfLaunchingProcessGroup() throws Exception {
-        String up = "$KVCTL " + String.join(" ", clusterUpArgs("-d", "--nodes", "1"));
+        String up = "\"$KVCTL\" " + String.join(" ", clusterUpArgs("-d", "--nodes", "1"));
         Path job = Files.writeString(temp.resolve("job.sh"), "setsid -w sh -c '" + up + " && kill -TERM 0'\n");
         assertThat(kvctl.runScript(job).code()).as("the job was terminated").isEqualTo(143);
         kvctl.run("put", "a", "1", "--timeout", "20s").assertSuccess();
@@ -217,6 +217,24 @@ final class ClusterIT {
         assertThat(kvctl.run("get", "a").assertExitCode(4).err())
                 .isEqualTo(
                         "No cluster 'two' is running here.\nhint: kvctl cluster up two; other clusters here: demo\n");
+    }
+
+    @Test
+    void everySuccessfulClusterUpSelectsItsCluster() throws Exception {
+        String file = Files.writeString(temp.resolve("scratch.yaml"), "nodes: 1\nbase_port: " + (kvctl.basePort() + 5))
+                .toString();
+        kvctl.startCluster("-f", file);
+        kvctl.run("put", "owner", "scratch").assertSuccess();
+        kvctl.startCluster("--nodes", "1");
+        for (String form :
+                List.of("scratch -d", "--name scratch -d", "-d -f '" + file + "'", "--apply -f '" + file + "'")) {
+            kvctl.run("cluster", "use", "demo").assertSuccess();
+            kvctl.run("-e", "put owner demo", "-e", "cluster up " + form, "-e", "expect get owner scratch")
+                    .assertSuccess();
+            assertThat(kvctl.run("get", "owner").assertSuccess().out()).as(form).isEqualTo("scratch");
+        }
+        kvctl.run("cluster", "down").assertSuccess();
+        kvctl.run("-c", "demo", "expect", "get", "owner", "demo").assertSuccess();
     }
 
     private static String[] prependArgs(String[] last, String... first) {

@@ -220,7 +220,7 @@ public final class KvctlRunner {
         return run(all.toArray(String[]::new)).assertSuccess();
     }
 
-    /** Runs a shell script in which {@code $KVCTL} is the command that starts this runner's jar. */
+    /** Runs a shell script in which {@code $KVCTL} is the path of this runner's executable. */
     CommandResult runScript(Path script) throws IOException, InterruptedException {
         return runScript("sh", script);
     }
@@ -274,7 +274,7 @@ public final class KvctlRunner {
 
     void configureEnvironment(Map<String, String> variables) {
         variables.keySet().removeIf(name -> name.startsWith("KVCTL_"));
-        variables.put("KVCTL", String.join(" ", javaCommand()));
+        variables.put("KVCTL", jar.toString());
         variables.put("KVCTL_HOME", home.toString());
         variables.put("KVCTL_TIMEOUT", REQUEST_TIMEOUT_S + "s");
         variables.put("PORT", Integer.toString(basePort + 5));

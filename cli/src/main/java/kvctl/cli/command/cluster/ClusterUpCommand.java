@@ -22,7 +22,6 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CommandRunner;
-import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.SignalDispatcher;
 import kvctl.cli.core.shell.StopRequest;
@@ -218,10 +217,12 @@ final class ClusterUpCommand implements Callable<Integer> {
                             reservePorts(home, createPlan(home, plan.dir().name()), ports), waitMs, stop, progress));
             ports.close();
             if (boot == null) {
+                if (!stop.isStopRequested()) {
+                    CurrentCluster.selectRunning(shell, plan.dir());
+                }
                 return stop.exitCode();
             }
-            ClusterDir.chooseNone(home);
-            shell.selection().pin(plan.dir());
+            CurrentCluster.selectStarted(shell, plan.dir());
             ClusterStartPlan started = new ClusterStartPlan(plan.dir(), boot.topology(), plan.existing());
             return reportStartupAndSupervise(started, boot, before, progress.elapsedMs(), stop);
         }
@@ -277,11 +278,6 @@ final class ClusterUpCommand implements Callable<Integer> {
             long readyMs,
             StopRequest stop)
             throws IOException {
-        GlobalSettings clusterSettings =
-                shell.baseSettings().withCluster(plan.dir().name());
-        if (shell.isRepl()) {
-            shell.setBaseSettings(clusterSettings);
-        }
         int code = boot.readinessError() == null
                 ? 0
                 : shell.errorReporter().report(appendNodesKeepRunningNote(boot.readinessError()));
@@ -292,9 +288,7 @@ final class ClusterUpCommand implements Callable<Integer> {
                     plan.existing() ? boot.reportedMap() : plan.topology().shardMap());
         }
         UnappliedChanges.warnIfAny(shell, plan.dir(), true);
-        CurrentCluster.reportChange(shell, before, CurrentCluster.resolve(shell));
-        shell.setBaseSettings(
-                clusterSettings); // Later commands in the same script use this cluster, regardless of $KVCTL_CLUSTER.
+        CurrentCluster.finishSelection(shell, before, plan.dir());
         if (detach) {
             return code;
         }
@@ -328,6 +322,7 @@ final class ClusterUpCommand implements Callable<Integer> {
         try {
             int code = diff.apply(shell, commands, waitMs);
             if (code == 0) {
+                CurrentCluster.selectRunning(shell, diff.dir());
                 long timeoutMs = shell.settings().requestTimeoutMs();
                 reportPlacement(
                         diff.dir(),

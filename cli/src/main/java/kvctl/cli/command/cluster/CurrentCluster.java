@@ -1,5 +1,6 @@
 package kvctl.cli.command.cluster;
 
+import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -31,6 +32,32 @@ final class CurrentCluster {
             // Listing the clusters failed, because the files of some other cluster are corrupt.
             return Optional.empty();
         }
+    }
+
+    /** Selects a cluster that was already running. */
+    static void selectRunning(Shell shell, ClusterDir dir) throws IOException {
+        Optional<ClusterDir> before = resolve(shell);
+        Path home = KvctlHome.locate(shell.console().env());
+        selectStarted(shell, dir);
+        if (!ClusterDir.current(home).equals(Optional.of(dir))) {
+            dir.choose();
+        }
+        finishSelection(shell, before, dir);
+    }
+
+    /** Selects the most recently started cluster for this machine, and for the REPL or the script. */
+    static void selectStarted(Shell shell, ClusterDir dir) throws IOException {
+        ClusterDir.chooseNone(KvctlHome.locate(shell.console().env()));
+        shell.selection().pin(dir);
+        if (shell.isRepl()) {
+            shell.setBaseSettings(shell.baseSettings().withCluster(dir.name()));
+        }
+    }
+
+    /** Reports the selection, and applies it to the rest of a script even if {@code KVCTL_CLUSTER} names another cluster. */
+    static void finishSelection(Shell shell, Optional<ClusterDir> before, ClusterDir dir) {
+        reportChange(shell, before, resolve(shell));
+        shell.setBaseSettings(shell.baseSettings().withCluster(dir.name()));
     }
 
     /**
