@@ -38,11 +38,8 @@ final class HelpSearch {
     private static final Set<String> STOP_WORDS =
             Set.of("and", "are", "for", "from", "kvctl", "not", "that", "the", "this", "what", "who", "with");
 
-    /** An example from the help, whose command line does not include the program name. */
-    private record Example(String caption, String line) {}
-
     /** The help of one command, with the weight of each word stem in it. */
-    private record Page(String name, Map<String, Double> weights, List<Example> examples) {
+    private record Page(String name, Map<String, Double> weights, List<HelpExample> examples) {
         void index(double weight, String... texts) {
             stems(String.join(" ", texts)).forEach(stem -> weights.merge(stem, weight, Math::max));
         }
@@ -98,8 +95,8 @@ final class HelpSearch {
     }
 
     /** Returns the examples that work both in a system shell and in the REPL, and that skip no confirmation. */
-    private static List<Example> findExamples(CommandSpec command) {
-        List<Example> examples = new ArrayList<>();
+    private static List<HelpExample> findExamples(CommandSpec command) {
+        List<HelpExample> examples = new ArrayList<>();
         String caption = null;
         for (String text : command.usageMessage().footer()) {
             String line = text.replace("%%", "%").strip().replaceFirst("^kvctl ", "");
@@ -108,7 +105,7 @@ final class HelpSearch {
             } else if (caption != null
                     && (line + " ").startsWith(nameOf(command) + " ")
                     && !line.replaceAll("'[^']*'", "").matches(".*([|&;<>$]|--yes).*")) {
-                examples.add(new Example(caption, line));
+                examples.add(new HelpExample(command, caption, line));
                 caption = null;
             }
         }
@@ -158,7 +155,7 @@ final class HelpSearch {
             return null;
         }
         double minScore = MIN_SHARE_OF_BEST_SCORE * scores.get(ranked.get(0).name());
-        Map<String, Example> examples = new LinkedHashMap<>();
+        Map<String, HelpExample> examples = new LinkedHashMap<>();
         ranked.stream()
                 .filter(page -> scores.get(page.name()) >= minScore)
                 .map(page -> selectExample(page, query))
@@ -174,7 +171,8 @@ final class HelpSearch {
     /** Returns a hint with the first example of a command, or null if it has none. */
     @Nullable
     String showExample(List<String> args, String command) {
-        List<Example> examples = pages.containsKey(command) ? pages.get(command).examples() : List.of();
+        List<HelpExample> examples =
+                pages.containsKey(command) ? pages.get(command).examples() : List.of();
         return examples.isEmpty() ? null : format(examples.get(0), args);
     }
 
@@ -226,7 +224,7 @@ final class HelpSearch {
     }
 
     /** Returns the first of the examples that contain the most words of the query, apart from the command's name. */
-    private static Example selectExample(Page page, List<String> query) {
+    private static HelpExample selectExample(Page page, List<String> query) {
         List<String> name = stems(page.name());
         return page.examples().stream()
                 .min(Comparator.comparingLong(example -> -stems(example.caption() + " " + example.line()).stream()
@@ -235,9 +233,14 @@ final class HelpSearch {
                 .orElseThrow();
     }
 
-    private static String format(Example example, List<String> args) {
+    private static String format(HelpExample example, List<String> args) {
         String program = ("kvctl " + CliText.joinForHint(args.subList(0, indexOfCommand(args)))).strip();
-        return example.caption() + " " + program + " " + example.line();
+        List<String> name = List.of(nameOf(example.command()).split(" "));
+        HelpExample adapted = example.withTargetsOf(args.stream()
+                .skip(indexOfCommand(args) + 1L)
+                .dropWhile(name::contains)
+                .toList());
+        return adapted.caption() + " " + program + " " + adapted.line();
     }
 
     private static int indexOfCommand(List<String> args) {

@@ -2,6 +2,8 @@ package kvctl.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
+import kvctl.cli.core.syntax.CommandTable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -29,11 +31,11 @@ final class NewcomerHintsTest extends FakeNodeTestBase {
                 "elect; kvctl lock NAME -- COMMAND",
                 "elect leader; kvctl transfer GROUP NODE",
                 "scan --bogus x; kvctl help scan",
-                "loss n1 20%; kvctl drop n2 10%",
+                "loss n1 20%; kvctl drop n1 10%",
                 "-c lab loss; kvctl -c lab drop n2 10%",
                 "assert k v; kvctl expect get city Delhi",
                 "raft log; kvctl log g1",
-                "help packet loss; kvctl drop n2 10%",
+                "help packet loss; kvctl drop NODE 10%",
                 "network disconnect n1; kvctl isolate ",
                 "skew n1 5s; kvctl clock n1 +5s",
                 "split; kvctl partition ",
@@ -41,12 +43,19 @@ final class NewcomerHintsTest extends FakeNodeTestBase {
                 "mutex; kvctl lock ",
                 "transaction; kvctl txn ",
                 "delay n1 1s --vary 5ms; 80ms --jitter 20ms",
-                "clock n3 -1h; kvctl clock n1 back 5s",
+                "clock n3 -1h; kvctl clock n3 back 5s",
                 "cut n1 n2 --oneway; kvctl cut 'n1>n2'",
                 "cluster up --replicas 5; -f topology.yaml",
                 "--addr x get a; --cluster NAME",
-                "wipe n4; kvctl node replace n2",
-                "drain n4; kvctl node remove n1",
+                "wipe n4; kvctl node replace n4",
+                "drain n4; kvctl node remove n4",
+                "drain delhi; kvctl node remove NAME",
+                "rm color; kvctl delete KEY",
+                "shutdown lab; kvctl cluster down NAME",
+                "cluster destroy lab; kvctl cluster down lab",
+                "cluster down lab -v; kvctl cluster down NAME --purge",
+                "disk solo slow; kvctl disk solo slow 50ms",
+                "clock solo rate 0; kvctl clock solo rate 1.5",
                 "migrate abort; kvctl migrate cancel",
                 "migrations pause; kvctl migrate pause",
                 "zones; kvctl status",
@@ -92,6 +101,19 @@ final class NewcomerHintsTest extends FakeNodeTestBase {
                 """);
         kv.run("get", "a", "--read", "sometimes");
         assertThat(kv.err().lines()).hasSizeGreaterThan(2).allMatch(line -> line.length() < 40);
+    }
+
+    @Test
+    void hintsOfEveryCommandNameOnlyTheUsersTargets() {
+        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
+            for (String command : group.commands()) {
+                for (String targets : List.of("n7", "g7 n7", "n7 n8", "delhi")) {
+                    String line = command + " " + targets + " --bogus";
+                    kv.run(line.split(" "));
+                    assertThat(kv.err()).as(line).doesNotContainPattern("\\b[ng][1-6]\\b");
+                }
+            }
+        }
     }
 
     @Test

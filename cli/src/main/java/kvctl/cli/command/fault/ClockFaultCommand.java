@@ -6,6 +6,7 @@ import java.util.concurrent.Callable;
 import java.util.function.IntFunction;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.Fault;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -83,7 +84,8 @@ public final class ClockFaultCommand implements Callable<Integer> {
         }
         throw UserException.usage(
                 "Specify how to change the clock: +TIME, back TIME or rate FACTOR.",
-                "kvctl clock n1 +5s; to reset it: kvctl heal n1");
+                "kvctl clock " + CliText.quoteForHint(nodeArg) + " +5s; to reset it: kvctl heal "
+                        + CliText.quoteForHint(nodeArg));
     }
 
     private int parseRatePermille() {
@@ -91,7 +93,8 @@ public final class ClockFaultCommand implements Callable<Integer> {
                 amount.matches("[0-9]{1,3}(\\.[0-9]{1,3})?") ? Double.parseDouble(amount) * NORMAL_RATE_PERMILLE : 0;
         if (rate < Fault.RATE_MIN || rate > Fault.RATE_MAX) {
             throw UserException.usage(
-                    "A clock's rate must be from 0.01 to 100, not '" + amount + "'.", "kvctl clock n1 rate 1.5");
+                    "A clock's rate must be from 0.01 to 100, not '" + amount + "'.",
+                    "kvctl clock " + CliText.quoteForHint(nodeArg) + " rate 1.5");
         }
         return (int) Math.round(rate);
     }

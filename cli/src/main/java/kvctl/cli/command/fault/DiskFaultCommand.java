@@ -6,6 +6,7 @@ import java.util.concurrent.Callable;
 import java.util.function.IntFunction;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.FaultSpec;
 import kvctl.protocol.Fault;
 import kvctl.text.UserException;
@@ -84,7 +85,7 @@ public final class DiskFaultCommand implements Callable<Integer> {
         if (kind.equals("slow") == (time == null)) {
             throw UserException.usage(
                     time == null ? "'disk NODE slow' needs a time." : "'disk NODE " + kind + "' does not take a time.",
-                    "kvctl disk n2 slow 50ms");
+                    "kvctl disk " + CliText.quoteForHint(nodeArg) + " slow 50ms");
         }
         if (kind.equals("slow")) {
             int ms = DelayMessagesCommand.parseDurationMs(time);

@@ -81,7 +81,7 @@ final class LinkFaultCommand implements Callable<Integer> {
         };
         throw UserException.usage(
                 "'" + commandName + "' needs nodes or links, followed by " + expected,
-                "kvctl " + commandName + " n1 " + example);
+                "kvctl " + commandName + " LINK " + example);
     }
 
     /** Parses a percentage such as {@code 0.5%} into hundredths of a percent. */

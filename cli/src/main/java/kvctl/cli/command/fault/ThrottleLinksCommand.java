@@ -55,7 +55,7 @@ public final class ThrottleLinksCommand implements Callable<Integer> {
             // unknown fault type.
             throw UserException.usage(
                     "'throttle' needs external programs that have their own port, but this cluster runs kvctl nodes.",
-                    "kvctl delay n1-n2 80ms slows down a link of any cluster");
+                    "kvctl delay LINK 80ms slows down a link of any cluster");
         }
         return new FaultInjector(shell, resolver, options)
                 .inject(selector -> LinkFaultCommand.createLinkFault(

@@ -77,6 +77,8 @@ public final class CommandSynonyms {
             cluster log|tail = cluster logs
             cluster ps = cluster status
             cluster info|nodes|members|health|show|describe = status
+            cluster clear|purge|delete|rm|remove|destroy * ? to stop it and keep its data: kvctl cluster down NAME; to delete its data too, add --purge
+            cluster down * -v|--volumes|--delete|--rm ? to delete the data too: kvctl cluster down NAME --purge
             cluster clear|purge|delete|rm|remove|destroy ? to stop it and keep its data: kvctl cluster down; to delete its data too, add --purge
             cluster down -v|--volumes|--delete|--rm ? to delete the data too: kvctl cluster down --purge
             cluster up -n = cluster up --nodes
