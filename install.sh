@@ -163,6 +163,16 @@ install_packages() { # JDK_PACKAGE COMMAND...
   run_as_root "$@" $packages
 }
 
+advise_without_root() {
+  echo "ask an administrator for these packages, or install them in your home directory, and run this again."
+  case $missing in
+    *jdk*) echo "  Java: unpack a JDK $min_java or newer from https://adoptium.net, and run: export JAVA_HOME=DIRECTORY" ;;
+  esac
+  case $missing in
+    *maven*) echo "  Maven: unpack the binary archive from https://maven.apache.org/download.cgi, and run: export PATH=\"DIRECTORY/bin:\$PATH\"" ;;
+  esac
+}
+
 missing=
 find_jdk || missing="$missing jdk"
 have mvn || missing="$missing maven"
@@ -184,7 +194,7 @@ if [ -n "$missing" ]; then
     [ $tests = short ] || command="$command tmux python3 redis node coreutils; brew install --cask chromium"
     fail "missing: $missing; install them with: $command"
   fi
-  find_root_command || fail "missing: $missing; run this as root, or install them yourself"
+  find_root_command || fail "missing: $missing; $(advise_without_root)"
   info "installing: $missing"
   if have apt-get; then
     apt_install
@@ -194,7 +204,7 @@ if [ -n "$missing" ]; then
     install_packages jdk17-openjdk pacman -S --noconfirm --needed
   else
     fail "missing: $missing; found no apt-get, dnf or pacman, so install them yourself"
-  fi || fail "could not install: $missing (see above); install them yourself and run this again"
+  fi || fail "could not install: $missing (see above); $(advise_without_root)"
   find_jdk || fail "no JDK $min_java or newer, even after installing one; set JAVA_HOME to one"
   have mvn || fail "no mvn on PATH, even after installing maven"
 fi
@@ -231,8 +241,11 @@ run_tests() {
   fi
   # Maven logs an error for each failure that it ignores, including a test process that crashes.
   if [ ! -e $log.passed ] || grep -qE '^\[ERROR\] (Tests run:|There .*(fail|fork)|Crashed tests)' $log; then
-    # Maven's launcher reports its own failures without a log level.
-    { grep -E '^\[(ERROR|FATAL)\] .' $log || cat $log; } | sed '/Failed to execute goal/q' | tail -n 20 | cut -c 1-300 >&2
+    # The message of a failed test continues on lines without a log level. Maven's launcher uses none either.
+    awk '/^\[ERROR\] (Failures|Errors):/ { results = 1 } /^\[[A-Z]+\] Tests run:/ { results = 0 }
+      /^\[/ { lines = 0 } results && NF && lines++ < 10 { print; found = 1 } END { exit !found }' $log >$log.failures ||
+      { grep -E '^\[(ERROR|FATAL)\] .' $log || cat $log; } | sed '/Failed to execute goal/q' | tail -n 20 >$log.failures
+    head -n 100 $log.failures | cut -c 1-300 >&2
     fail "the build failed: $summary"
   fi
   info "$summary"

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Map;
 import kvctl.cluster.process.CdsArchive;
+import kvctl.cluster.process.ExternalProgramCommand;
 
 /** Locates the build artifacts that the integration tests run. */
 public final class BuildArtifacts {
@@ -17,6 +18,9 @@ public final class BuildArtifacts {
      * use this file, so that all tests can share one set of class data sharing (CDS) archives.
      */
     public static final Path COMMAND = Path.of(System.getProperty("kvctl.command"));
+
+    /** The path of the executable as one word of a shell command. */
+    public static final String QUOTED_COMMAND = ExternalProgramCommand.shellQuote(COMMAND.toString());
 
     /** The plain jar without the launcher script. No class data sharing (CDS) archives are created for it. */
     public static final Path JAR = Path.of(System.getProperty("kvctl.jar"));

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static kvctl.cli.BuildArtifacts.COMMAND;
 import static kvctl.cli.BuildArtifacts.JAR;
+import static kvctl.cli.BuildArtifacts.QUOTED_COMMAND;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -100,13 +101,13 @@ final class LauncherIT {
     @Test
     void oversizedValueOnStandardInputIsRejected() throws Exception {
         for (String put : List.of("head -c 5000000 /dev/zero | %s put a -", "%s put a - </dev/zero")) {
-            ProcessResult result = run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", put.formatted(COMMAND));
+            ProcessResult result = run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", put.formatted(QUOTED_COMMAND));
             assertThat(result.err).isEqualTo("Standard input is larger than the limit for a value, 4 MiB.\n");
             assertThat(result.code).isEqualTo(2);
         }
         // A value within the size limit is read in full, and only then does the command fail because no cluster is
         // running.
-        ProcessResult fits = run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", "echo hi | " + COMMAND + " put a -");
+        ProcessResult fits = run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", "echo hi | " + QUOTED_COMMAND + " put a -");
         assertThat(fits.err).startsWith("No cluster is running here.");
         assertThat(fits.code).isEqualTo(4);
     }
@@ -122,7 +123,7 @@ final class LauncherIT {
         for (String locale : List.of("A=", "LANG=C", "LC_CTYPE=POSIX", "LC_ALL=C")) {
             String command =
                     "cd M*; exec env -i HOME=\"$PWD\" KVCTL_HOME=\"$PWD\"/h PATH=/usr/bin:/bin SHELL=/bin/sh KVCTL_JAVA="
-                            + JAVA + " XDG_CACHE_HOME=\"$XDG_CACHE_HOME\" " + locale + " " + COMMAND.toAbsolutePath();
+                            + JAVA + " XDG_CACHE_HOME=\"$XDG_CACHE_HOME\" " + locale + " " + QUOTED_COMMAND;
             ProcessResult script = run(Map.of(), "sh", "-c", "cd '" + home + "'; " + command + " -f *.kv");
             assertThat(script.err).as(locale).isEmpty();
             assertThat(script.out).isEqualTo("gr\u00fcn\n");
@@ -141,7 +142,7 @@ final class LauncherIT {
         Files.writeString(directory.resolve("x"), "echo a\n");
         String inHome = "cd '" + home + "'; ";
         String java = "env -i PATH=/usr/bin:/bin HOME=";
-        String jar = " " + JAVA + " -jar " + JAR.toAbsolutePath();
+        String jar = " " + JAVA + " -jar '" + JAR.toAbsolutePath() + "'";
         for (String line : List.of(
                 java + "/tmp" + jar + " put a --from-file M*/x",
                 java + "/tmp" + jar + " -f M*/x",
@@ -161,17 +162,17 @@ final class LauncherIT {
     void closedStandardStreamsCauseIoErrors() throws Exception {
         Map<String, String> env = Map.of("KVCTL_JAVA", JAVA);
         for (String args : List.of("put now -", "", "-f -", "import - --dry-run")) {
-            ProcessResult result = run(env, "sh", "-c", "exec " + COMMAND + " " + args + " <&-");
+            ProcessResult result = run(env, "sh", "-c", "exec " + QUOTED_COMMAND + " " + args + " <&-");
             assertThat(result.err).as(args).startsWith("Cannot read ").contains("Bad file descriptor");
             assertThat(result.code).isEqualTo(2);
         }
-        ProcessResult noStdout = run(env, "sh", "-c", "exec " + COMMAND + " version >&-");
+        ProcessResult noStdout = run(env, "sh", "-c", "exec " + QUOTED_COMMAND + " version >&-");
         assertThat(noStdout.err).startsWith("Cannot write the output: Bad file descriptor");
         assertThat(noStdout.code).isEqualTo(13);
-        ProcessResult noStderr = run(env, "sh", "-c", "exec " + COMMAND + " -e 'echo a' -e nonsense 2>&-");
+        ProcessResult noStderr = run(env, "sh", "-c", "exec " + QUOTED_COMMAND + " -e 'echo a' -e nonsense 2>&-");
         assertThat(noStderr.out).isEqualTo("a\n");
         assertThat(noStderr.code).isEqualTo(2);
-        ProcessResult noStreams = run(env, "sh", "-c", "exec " + COMMAND + " -e 'echo a' <&- >&- 2>&-");
+        ProcessResult noStreams = run(env, "sh", "-c", "exec " + QUOTED_COMMAND + " -e 'echo a' <&- >&- 2>&-");
         assertThat(noStreams.code).isEqualTo(13);
     }
 
@@ -180,12 +181,14 @@ final class LauncherIT {
     void deletedWorkingDirectoryIsAnErrorUnlessRecreated() throws Exception {
         String directory = "'" + home.toRealPath().resolve("checkout") + "'";
         String enterAndDelete = "mkdir " + directory + "; cd " + directory + "; rmdir " + directory + "; ";
-        ProcessResult deleted = run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", enterAndDelete + COMMAND + " version");
+        ProcessResult deleted =
+                run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", enterAndDelete + QUOTED_COMMAND + " version");
         assertThat(deleted.err)
                 .endsWith("kvctl: the directory " + directory.replace("'", "")
                         + " no longer exists; cd to another one\n");
         String recreate = "mkdir " + directory + "; echo echo found >" + directory + "/x.kv; ";
-        assertThat(run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", enterAndDelete + recreate + COMMAND + " -f x.kv").out)
+        assertThat(run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", enterAndDelete + recreate + QUOTED_COMMAND + " -f x.kv")
+                        .out)
                 .isEqualTo("found\n");
     }
 
@@ -197,7 +200,7 @@ final class LauncherIT {
     void runsInWorkingDirectoryWithInaccessibleParent() throws Exception {
         Path parent = home.toRealPath().resolve("above");
         Files.createDirectories(parent.resolve("project"));
-        String commandLine = "cd '" + parent + "/project'; chmod 0 '" + parent + "'; " + COMMAND
+        String commandLine = "cd '" + parent + "/project'; chmod 0 '" + parent + "'; " + QUOTED_COMMAND
                 + " -e 'echo a'; chmod 700 '" + parent + "'";
         assertThat(run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", commandLine).out).isEqualTo("a\n");
     }
@@ -233,7 +236,7 @@ final class LauncherIT {
     @Test
     void writeFailureIsDistinguishedFromBrokenPipe() throws Exception {
         Map<String, String> env = Map.of("KVCTL_JAVA", JAVA);
-        ProcessResult full = run(env, "sh", "-c", COMMAND + " help >/dev/full; echo $?");
+        ProcessResult full = run(env, "sh", "-c", QUOTED_COMMAND + " help >/dev/full; echo $?");
         assertThat(full.out).isEqualTo("13\n");
         assertThat(full.err).startsWith("Cannot write the output: ");
         ProcessResult brokenPipe = run(env, "sh", "-c", commandPipedToClosedReader("help"));
@@ -250,8 +253,8 @@ final class LauncherIT {
      */
     private String commandPipedToClosedReader(String args) {
         String marker = "'" + home.resolve("left") + "'";
-        return "rm -f " + marker + "; { until [ -e " + marker + " ]; do sleep 0.02; done; " + COMMAND + " " + args
-                + "; echo $? >&2; } | { exec <&-; : >" + marker + "; }";
+        return "rm -f " + marker + "; { until [ -e " + marker + " ]; do sleep 0.02; done; " + QUOTED_COMMAND + " "
+                + args + "; echo $? >&2; } | { exec <&-; : >" + marker + "; }";
     }
 
     @Test
@@ -301,7 +304,7 @@ final class LauncherIT {
         variables.put("JAVA_HOME", jdk.getParent().getParent().toString());
 
         for (String args : List.of("get k", "lock a -- b", "node run", "bench")) {
-            String out = run(variables, "sh", "-c", COMMAND + " " + args)
+            String out = run(variables, "sh", "-c", QUOTED_COMMAND + " " + args)
                     .out
                     .replaceAll("(?m)^JAVA_HOME=.*", "JAVA_HOME=given");
             assertThat(expected)
@@ -502,6 +505,38 @@ final class LauncherIT {
             assertThat(home.resolve("target/test.log")).hasContent(jdk.toString());
             assertThat(run(env, "sh", launcher.toString(), "version").out).isEqualTo(jdk + "/bin/java");
         }
+    }
+
+    @Test
+    void installScriptShowsWhyATestFailed() throws Exception {
+        Path bin = Files.createDirectories(home.resolve("bin"));
+        writeExecutableScript(
+                bin.resolve("mvn"),
+                "printf '[ERROR] Failures: \\n[ERROR]   LessonIT.run:64 \\nMy: not found\\n'; exit 1");
+        assertThat(runInstallScript(bin + ":/usr/bin:/bin").err).contains("LessonIT.run:64 \nMy: not found\n");
+    }
+
+    @Test
+    void installScriptTellsAnOrdinaryUserHowToGetMaven() throws Exception {
+        Path bin = Files.createDirectories(home.resolve("bin"));
+        for (String name : List.of("dirname", "grep")) {
+            writeExecutableScript(bin.resolve(name), "PATH=/usr/bin:/bin exec " + name + " \"$@\"");
+        }
+        writeExecutableScript(bin.resolve("id"), "echo 1000");
+        writeExecutableScript(bin.resolve("uname"), "echo Linux");
+        assertThat(runInstallScript(bin.toString()).err)
+                .contains("missing: maven;", "maven.apache.org", "export PATH=")
+                .doesNotContain("JAVA_HOME");
+    }
+
+    private ProcessResult runInstallScript(String path) throws Exception {
+        Path script = Files.copy(Path.of("../install.sh"), home.resolve("install.sh"));
+        copyLauncherForInstallScript("", "");
+        return run(
+                Map.of("PATH", path, "JAVA_HOME", System.getProperty("java.home")),
+                "/bin/sh",
+                script.toString(),
+                "--test");
     }
 
     /** Copies the launcher script to where a copy of {@code install.sh} expects it, and rewrites its list of JDKs. */

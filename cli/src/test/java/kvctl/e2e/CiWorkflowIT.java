@@ -36,8 +36,8 @@ final class CiWorkflowIT {
                                 "cluster up",
                                 "cluster up --wait 120s " + KvctlRunner.FAST_STARTUP_ARG + " --base-port "
                                         + kvctl.basePort());
-                Path script =
-                        Files.writeString(temp.resolve("step.sh"), "set -e\nkvctl() { $KVCTL \"$@\"; }\n" + commands);
+                Path script = Files.writeString(
+                        temp.resolve("step.sh"), "set -e\nkvctl() { \"$KVCTL\" \"$@\"; }\n" + commands);
                 kvctl.runScript("bash", script).assertSuccess();
             }
         } finally {

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.lang.reflect.Method;
+import java.net.URI;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.charset.StandardCharsets;
@@ -210,7 +211,9 @@ final class ClusterApiIT {
     }
 
     private static String locationOf(Class<?> type) {
-        return type.getProtectionDomain().getCodeSource().getLocation().getPath();
+        return URI.create(
+                        type.getProtectionDomain().getCodeSource().getLocation().toString())
+                .getPath();
     }
 
     /**

@@ -24,8 +24,8 @@ final class KubernetesManifestsIT {
             set -e
             cd "$KVCTL_HOME"
             printf 'cluster: team\\nnodes: 3\\n' >team.yaml
-            $KVCTL topology export -f team.yaml --format k8s --namespace shop --out k8s
-            $KVCTL cluster certs -f k8s/topology.yaml
+            "$KVCTL" topology export -f team.yaml --format k8s --namespace shop --out k8s
+            "$KVCTL" cluster certs -f k8s/topology.yaml
 
             echo 'secret,admin,1,system:masters' >tokens.csv
             store=http://127.0.0.1:$PORT
@@ -48,8 +48,8 @@ final class KubernetesManifestsIT {
 
             sed -i -e 's/heap: 256MiB/heap: 512MiB/' \\
               -e 's/^controller:/  team-3: { host: team-3.team.shop.svc, port: 7101, added: true }\\n&/' k8s/topology.yaml
-            $KVCTL cluster certs -f k8s/topology.yaml
-            $KVCTL topology export -f k8s/topology.yaml --format k8s --existing --out new
+            "$KVCTL" cluster certs -f k8s/topology.yaml
+            "$KVCTL" topology export -f k8s/topology.yaml --format k8s --existing --out new
             cp new/*.yaml k8s/
             k apply --validate=strict -k k8s
             k get -n shop statefulset team -o 'jsonpath=pods: {.spec.replicas}'

@@ -61,7 +61,7 @@ final class LessonIT {
     @Test
     void wrongAnswerIsCorrectedAndUserCanQuitLesson(@TempDir Path home) throws Exception {
         // Slowing the clocks and pausing the leader leaves the group without a leader for several seconds.
-        String first = "$KVCTL -e 'clock all rate 0.2' -e 'pause leader-of:lesson'";
+        String first = "\"$KVCTL\" -e 'clock all rate 0.2' -e 'pause leader-of:lesson'";
         Path script = Files.writeString(
                 home.resolve("guess.sh"), "printf '\\n3\\n\\n2\\nq\\n' | " + first + " -e 'lesson retry'\n");
         assertThat(kvctl.runScript(script).assertSuccess().out())

@@ -49,8 +49,8 @@ final class LockIT {
                   cat
                   echo "$KVCTL_LOCK_TOKEN $LC_ALL $JAVA_TOOL_OPTIONS $*"
                   env | grep KVCTL_SAVED
-                  $KVCTL txn if job is "$KVCTL_LOCK_HOLDER" && exit 42' sh -q -- --help
-                """.formatted(BuildArtifacts.COMMAND));
+                  "$KVCTL" txn if job is "$KVCTL_LOCK_HOLDER" && exit 42' sh -q -- --help
+                """.formatted(BuildArtifacts.QUOTED_COMMAND));
 
         assertThat(result.assertExitCode(42).out()).matches("input\n\\d+ C -Xmx1g -q -- --help\n");
         kvctl.run("get", "job").assertExitCode(3);
@@ -95,7 +95,7 @@ final class LockIT {
                             .assertExitCode(7)
                             .err())
                     .contains(lock.holder());
-            runScript(recipe.replace("kvctl", "$KVCTL") + "\ntrue\n").assertExitCode(7);
+            runScript(recipe.replace("kvctl", "\"$KVCTL\"") + "\ntrue\n").assertExitCode(7);
         }
         kvctl.run("get", "{report}lock").assertExitCode(3);
     }
@@ -113,9 +113,9 @@ final class LockIT {
     @Test
     void holderNamesItsProcessAndQuietAttemptIsSilent() throws Exception {
         KvctlRunner.CommandResult result = runScript("""
-                $KVCTL lock job -- sh -c '
+                "$KVCTL" lock job -- sh -c '
                   case $KVCTL_LOCK_HOLDER in "kvctl@$(uname -n):$PPID-"*) echo named ;; esac
-                  $KVCTL -q lock job --wait 0 -- true'
+                  "$KVCTL" -q lock job --wait 0 -- true'
                 """);
 
         assertThat(result).isEqualTo(new KvctlRunner.CommandResult(7, "named\n", ""));
@@ -123,7 +123,7 @@ final class LockIT {
 
     @Test
     void lossThatOnlyTheReleaseFindsIsReported() throws Exception {
-        KvctlRunner.CommandResult result = runScript("$KVCTL lock job --ttl 10m -- $KVCTL delete job");
+        KvctlRunner.CommandResult result = runScript("\"$KVCTL\" lock job --ttl 10m -- \"$KVCTL\" delete job");
 
         assertThat(result.assertExitCode(6).err()).contains("may have run without the lock");
     }

@@ -92,7 +92,7 @@ final class ReadmeIT {
             new CommandRewriteRule("--seeds 1\\.\\.\\d+", "--seeds 1"),
             // Adapt the ports and paths in the documented commands to the test environment.
             new CommandRewriteRule("(kvctl cluster up --program .*)", "$1 --base-port 7105"),
-            new CommandRewriteRule("~/\\.local/bin", COMMAND.getParent().toString()));
+            new CommandRewriteRule("~/\\.local/bin", "'" + COMMAND.getParent() + "'"));
 
     /** Matches commands that modify the cluster, after which the next documentation page needs a new cluster. */
     private static final Pattern MODIFIES_CLUSTER =
@@ -201,7 +201,7 @@ final class ReadmeIT {
     @Test
     void replAcceptsEveryDocumentedCommand() throws Exception {
         Path directory = createWorkingDir("prompt");
-        String run = "cd %s; PATH=%s:$PATH; kvctl -f page.kv ".formatted(directory, COMMAND.getParent());
+        String run = "cd %s; PATH='%s':$PATH; kvctl -f page.kv ".formatted(directory, COMMAND.getParent());
         if (IS_SOAK) {
             for (MarkdownPage page : runnablePages()) {
                 prepareCluster(page);

@@ -137,7 +137,7 @@ final class VerifyIT {
     void closedOutputPipeStopsRunAndHealsFaults(@TempDir Path temp) throws Exception {
         Path script = temp.resolve("head.sh");
         Files.writeString(
-                script, "$KVCTL verify raft/LeaderFailure FollowerFailure ReElection --patience 4 | head -1\n");
+                script, "\"$KVCTL\" verify raft/LeaderFailure FollowerFailure ReElection --patience 4 | head -1\n");
         KvctlRunner.CommandResult result = kvctl.runScript(script).assertSuccess();
         assertThat(result.out().lines()).hasSize(1);
         assertThat(result.err())

@@ -39,8 +39,8 @@ final class ReplIT {
     void openTerminal() throws Exception {
         terminal = new TmuxTerminal(home, 100, 40);
         started = true;
-        terminal.typeLine(
-                BuildArtifacts.COMMAND + " cluster up --wait 120s --base-port " + KvctlRunner.findFreePortRange(3));
+        terminal.typeLine(BuildArtifacts.QUOTED_COMMAND + " cluster up --wait 120s --base-port "
+                + KvctlRunner.findFreePortRange(3));
         terminal.awaitTextAtEnd(PROMPT);
     }
 
@@ -242,7 +242,7 @@ final class ReplIT {
                 .containsPattern("\nwait (healthy|leader:\\w+)\nexpect get rec:1 'one, two, three'\n")
                 .doesNotContain("ptu", "record o");
         clearScreen();
-        terminal.typeLine("\\! " + BuildArtifacts.COMMAND + " -f " + script + " >/dev/null; echo ended $?");
+        terminal.typeLine("\\! " + BuildArtifacts.QUOTED_COMMAND + " -f " + script + " >/dev/null; echo ended $?");
         terminal.awaitText("\nended ");
         terminal.awaitText("\nended 0\n");
     }
@@ -255,7 +255,7 @@ final class ReplIT {
     @Order(10)
     void ctrlCCancelsOnlyTheRunningCommandOnDumbTerminal() throws Exception {
         terminal.runTmux("new-window", "-t", "r", "env KVCTL_HOME='" + home + "' TERM=dumb PS1='shell> ' sh");
-        terminal.typeLine(BuildArtifacts.COMMAND.toString());
+        terminal.typeLine(BuildArtifacts.QUOTED_COMMAND);
         awaitDumbTerminalPrompt();
         terminal.typeLine("\\watch status");
         terminal.awaitText("Ctrl-C to stop");
@@ -308,7 +308,7 @@ final class ReplIT {
         terminal.runTmux("load-buffer", file.toString());
         terminal.runTmux("paste-buffer", "-t", "r");
         terminal.awaitText("ok  version");
-        terminal.typeLine("\\! " + BuildArtifacts.COMMAND + " get long | wc -c");
+        terminal.typeLine("\\! " + BuildArtifacts.QUOTED_COMMAND + " get long | wc -c");
         terminal.awaitText("100000\n");
         terminal.awaitTextAtEnd(PROMPT);
     }
@@ -360,7 +360,7 @@ final class ReplIT {
         terminal.pressKey("C-d");
         terminal.awaitText("Stopped in");
         terminal.awaitTextAtEnd("shell>");
-        terminal.typeLine(BuildArtifacts.COMMAND + " get user:1; echo code $?");
+        terminal.typeLine(BuildArtifacts.QUOTED_COMMAND + " get user:1; echo code $?");
         terminal.awaitText("code 4");
         started = false;
         terminal.runTmux("kill-server");

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 final class TopIT {
-    private static final String KVCTL = BuildArtifacts.COMMAND.toString();
+    private static final String KVCTL = BuildArtifacts.QUOTED_COMMAND;
     private static final Pattern LEADER = Pattern.compile("g1 +n([123]) leads");
 
     @TempDir
@@ -178,7 +178,7 @@ final class TopIT {
         assumeThat(probe.waitFor()).as("permission to mount").isZero();
         Path temp = Files.createDirectory(home.resolve("tmp"));
         String command = "KVCTL_JAVA_OPTS=-Djava.io.tmpdir=" + temp + " unshare --mount sh -c "
-                + "'mount --bind %1$s %1$s && mount -o remount,bind,noexec %1$s && exec " + KVCTL + "'";
+                + "'mount --bind %1$s %1$s && mount -o remount,bind,noexec %1$s && exec \"$0\"' " + KVCTL;
         assertKeyBindingsWork(command.formatted(temp));
         assertKeyBindingsWork(command.formatted(home));
     }
