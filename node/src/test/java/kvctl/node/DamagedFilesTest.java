@@ -48,7 +48,8 @@ class DamagedFilesTest {
         LAST_BYTE,
         HALF,
         EMPTY,
-        DELETED
+        DELETED,
+        ZEROED
     }
 
     @TempDir
@@ -127,33 +128,45 @@ class DamagedFilesTest {
                     .sorted()
                     .toList();
         }
-        List<String> failures = new ArrayList<>();
+        List<String> results = new ArrayList<>();
         for (int i = 0; i < files.size(); i++) {
             for (CorruptionType corruption : CorruptionType.values()) {
-                if (IS_SOAK || corruption.ordinal() % 3 == i % 3) {
-                    Path copy = directory.resolve("copy-" + i + corruption);
-                    new ProcessBuilder("cp", "-a", data.toString(), copy.toString())
-                            .start()
-                            .waitFor();
-                    corrupt(copy.resolve(files.get(i)), corruption);
-                    String result = startAloneAndDescribeResult(
-                            copy, files.get(i).getName(0).toString(), before);
-                    String line =
-                            "%-20s %-12s %s".formatted(files.get(i), corruption, result.replace(copy + "", "DATA"));
-                    System.out.println(line);
-                    if (result.startsWith("WRONG")) {
-                        failures.add(line);
+                for (boolean isStale : List.of(false, true)) {
+                    if (IS_SOAK || (corruption.ordinal() + (isStale ? 3 : 0)) % 6 == i % 6) {
+                        results.add(damageCopyAndStart(files.get(i), corruption, isStale, before));
                     }
-                    deleteRecursively(copy);
                 }
             }
         }
-        assertThat(failures).isEmpty();
+        results.forEach(System.out::println);
+        assertThat(results).noneMatch(result -> result.contains("WRONG"));
         Files.delete(data.resolve("map"));
         Files.delete(data.resolve("map.copy"));
         assertThat(startAloneAndDescribeResult(data, "map", before))
                 .startsWith("refused: ")
                 .contains("'kvctl node replace n3'");
+    }
+
+    /**
+     * Starts node 3 on a damaged copy of its data, and describes the result.
+     *
+     * @param isStale whether the files that are written without a sync also lose their content. The mark is kept if the
+     *     WAL is damaged: {@code FileDamageTest} covers that combination, because it can observe the mark's syncs.
+     */
+    private String damageCopyAndStart(
+            Path file, CorruptionType corruption, boolean isStale, List<NodeStatus.Replica> before) throws Exception {
+        Path copy = Files.createTempDirectory(directory, "copy");
+        new ProcessBuilder("cp", "-a", data + "/.", copy.toString()).start().waitFor();
+        for (String name : List.of("mark", "lock", "build", "last-backup")) {
+            if (isStale && !(name.equals("mark") && file.startsWith("journal"))) {
+                Files.write(copy.resolve(name), new byte[0]);
+            }
+        }
+        corrupt(copy.resolve(file), corruption);
+        String result = startAloneAndDescribeResult(copy, file.getName(0).toString(), before);
+        deleteRecursively(copy);
+        return "%-20s %-12s %-8s %s"
+                .formatted(file, corruption, isStale ? "stale" : "current", result.replace(copy + "", "DATA"));
     }
 
     private static void corrupt(Path file, CorruptionType corruption) throws IOException {
@@ -165,6 +178,7 @@ class DamagedFilesTest {
             switch (corruption) {
                 case HALF -> each.setLength(each.length() / 2);
                 case EMPTY -> each.setLength(0);
+                case ZEROED -> each.write(new byte[(int) each.length()]);
                 case FIRST_BYTE -> flipBit(each, 0);
                 case MIDDLE_BYTE -> flipBit(each, lengthWithoutTrailingZeros(file) / 2);
                 default -> flipBit(each, Math.max(1, lengthWithoutTrailingZeros(file)) - 1);
