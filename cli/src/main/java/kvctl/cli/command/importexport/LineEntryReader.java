@@ -1,11 +1,8 @@
 package kvctl.cli.command.importexport;
 
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -33,12 +30,10 @@ final class LineEntryReader implements EntryReader {
     private static final Pattern OTHER_TOOL_COMMAND =
             Pattern.compile("(?i)(\\S+(ctl|-cli)|\\S+ kv) (\\S+ ){0,8}(put|set) ");
 
-    /** Matches the name of a command or program, followed by at least two arguments. */
-    private static final Pattern COMMAND_SHAPE = Pattern.compile("\\s*+([A-Za-z./][A-Za-z./_-]*+)\\s++\\S++\\s++\\S");
-
-    /** Matches an upper-case name, a key that is quoted or has a prefix such as {@code user:}, and another argument. */
-    private static final Pattern REDIS_COMMAND_SHAPE =
-            Pattern.compile("\\s*+[A-Z.]{3,}+ (\"[^\"]*+\"|[a-z]++:\\w\\S*+) \\S");
+    /** Matches the name of a script or of a Redis command that writes, followed by at least two arguments. */
+    private static final Pattern COMMAND_LINE =
+            Pattern.compile("(?i)\\h*+(\\./\\S+\\.sh|hm?set|[hm]?setnx|mset|p?setex|[lr]push"
+                    + "|(?:[szx]|pf|geo)add|[hz]?incrby|json\\.set)\\h++\\H++\\h++\\H");
 
     private static final Pattern JSON_START = Pattern.compile("\\[? ?\\{ ?\"");
 
@@ -84,28 +79,19 @@ final class LineEntryReader implements EntryReader {
     }
 
     /**
-     * Returns the name of the first command if most lines look like commands, and otherwise null. Keys rarely repeat,
-     * whereas a script begins many lines with the same name.
+     * Returns the name of the first command if most lines are commands, and otherwise null. A repeated first word is not
+     * enough, because data may assign the same key several times.
      */
     private static @Nullable String findCommandName(List<String> allLines) {
         List<String> lines = allLines.stream()
                 .filter(line -> !line.isBlank() && !line.strip().startsWith("#"))
                 .toList();
-        Map<String, List<String>> linesByName = new LinkedHashMap<>();
-        for (String line : lines) {
-            Matcher command = COMMAND_SHAPE.matcher(line);
-            if (command.lookingAt()) {
-                linesByName
-                        .computeIfAbsent(command.group(1), name -> new ArrayList<>())
-                        .add(line);
-            }
-        }
-        linesByName
-                .values()
-                .removeIf(named -> named.size() == 1
-                        && !REDIS_COMMAND_SHAPE.matcher(named.get(0)).lookingAt());
-        int commandCount = linesByName.values().stream().mapToInt(List::size).sum();
-        return commandCount > lines.size() / 2 ? linesByName.keySet().iterator().next() : null;
+        List<String> commands = lines.stream()
+                .map(COMMAND_LINE::matcher)
+                .filter(Matcher::lookingAt)
+                .map(command -> command.group(1))
+                .toList();
+        return commands.size() > lines.size() / 2 ? commands.get(0) : null;
     }
 
     /**

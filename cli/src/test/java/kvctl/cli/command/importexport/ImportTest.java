@@ -128,7 +128,7 @@ final class ImportTest extends FakeNodeTestBase {
     }
 
     @Test
-    void commandsOfAnyToolAreRecognizedByTheirShape() throws IOException {
+    void commandsOfOtherToolsAreRejectedButRepeatedKeysAreNot() throws IOException {
         assertRejected("HSET \"town:1\" name \"Town 1\"\n", "1:1: Is 'HSET' a command or a key?");
         assertRejected("SELECT 0\nHSET town:1 size 1\nSADD all:towns 1\n", "1:1: Is 'HSET' a command or a key?");
         assertRejected("# towns\nhset a f 1\nrpush l a\n\nhset b f 2\n", "2:1: Is 'hset' a command or a key?");
@@ -140,6 +140,16 @@ final class ImportTest extends FakeNodeTestBase {
             assertThat(kv.run("import", writeFile("x", data).toString()))
                     .as(data)
                     .isZero();
+        }
+        for (String key : List.of("city", "CITY", "/config/city", "app.city")) {
+            for (String first : List.of("New Delhi", "name:New Delhi")) {
+                String text = key + " " + first + "\n" + key + " Old Delhi\nx 1\n";
+                assertThat(kv.run("import", writeFile("x", text).toString()))
+                        .as(text)
+                        .isZero();
+                kv.run("get", key);
+                assertThat(kv.out()).isEqualTo("Old Delhi");
+            }
         }
         assertThat(kv.run("import", writeFile("x", "HSET a 1\nHSET b 2\n").toString(), "--format", "lines"))
                 .isZero();
