@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.stream.Stream;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -171,7 +172,16 @@ class BlockedCommandsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"isolate n3", "cut n2-n3", "pause n3", "kill n3", "disk n3 full"})
+    @ValueSource(
+            strings = {
+                "isolate n3",
+                "cut n2-n3",
+                "pause n3",
+                "kill n3",
+                "disk n3 full",
+                "isolate n3 --for 5m",
+                "isolate n3; cut n2-n3 --for 20s"
+            })
     void joinRefusesAGroupWithoutAMajority(String fault) throws IOException {
         try (SimulatedShell kvctl = start(fault)) {
             assertThat(kvctl.run("join g3 n2 n3")
@@ -179,6 +189,17 @@ class BlockedCommandsTest {
                             .err())
                     .contains("n3 is", "undo: ");
             assertThat(kvctl.diagnose().map().group("g3")).isNull();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"isolate n3", "cut n2-n3", "clog n2-n3", "drop n3 100%", "disk n3 full"})
+    void joinOutlastsAFaultThatExpiresSoon(String fault) throws IOException {
+        try (SimulatedShell kvctl = start(fault + " --for 40s")) {
+            kvctl.run("join g3 n2 n3 --wait").assertSuccess();
+
+            ShardMap map = kvctl.diagnose().servingMap();
+            assertThat(map.shardGroups()).contains(map.group("g3").groupId());
         }
     }
 

@@ -38,10 +38,12 @@ final class QuorumPrecheck {
      */
     static void requireQuorums(Shell shell, Change change, long expected) {
         Response.Reconfigured plan = tryPlanChange(shell, change, expected);
-        if (plan == null) {
-            return;
+        if (plan != null) {
+            requireQuorums(shell, plan.before().movesTo(plan.after()));
         }
-        List<Configuration.Move> moves = plan.before().movesTo(plan.after());
+    }
+
+    static void requireQuorums(Shell shell, List<Configuration.Move> moves) {
         if (moves.isEmpty()) {
             return;
         }
@@ -63,10 +65,13 @@ final class QuorumPrecheck {
         }
     }
 
-    /** Requires that each new group would have a majority with space, because its shards could not arrive otherwise. */
+    /**
+     * Requires that each new group would have a majority with space, because its shards could not arrive otherwise. A
+     * fault that expires soon only delays them.
+     */
     static void requireQuorumsOfNewGroups(Shell shell, List<Change.NewGroup> groups) {
         Function<Diagnosis, List<GroupDiagnosis>> findBroken = diagnosis -> groups.stream()
-                .map(group -> diagnosis.predictGroup(group.name(), group.nodeIds()))
+                .map(group -> diagnosis.predictGroup(group.name(), group.nodeIds(), ClusterWait::expiresSoon))
                 .filter(group -> group.needsRepair() || !group.hasMajority())
                 .toList();
         // Nodes need a moment to reconnect after a fault has been healed.

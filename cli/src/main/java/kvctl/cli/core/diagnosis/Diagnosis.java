@@ -290,12 +290,27 @@ public final class Diagnosis {
 
     /** Diagnoses a group that has not joined yet, as it would be once its nodes had created their replicas. */
     public GroupDiagnosis predictGroup(String name, List<Integer> nodeIds) {
+        return predictGroup(name, nodeIds, fault -> false);
+    }
+
+    /** Diagnoses a group that has not joined yet, as it would be without the faults that match {@code isIgnored}. */
+    public GroupDiagnosis predictGroup(String name, List<Integer> nodeIds, Predicate<FaultStatus> isIgnored) {
+        List<FaultStatus> remaining = faults.stream().filter(isIgnored.negate()).toList();
         ShardMap.Group group = new ShardMap.Group(Integer.MAX_VALUE, name, nodeIds, 0);
         Map<Integer, NodeReport> joined = new LinkedHashMap<>(reports);
         joined.replaceAll((id, report) -> report.condition().responds() && report.condition() != NodeCondition.WIPED
-                ? report.withCondition(report.condition(), Map.of(group.groupId(), NodeReport.Replica.FOLLOWER))
+                ? report.withCondition(
+                        regainsSpace(id, remaining) ? NodeCondition.UP : report.condition(),
+                        Map.of(group.groupId(), NodeReport.Replica.FOLLOWER))
                 : report);
-        return GroupDiagnosis.of(group, joined, network);
+        return GroupDiagnosis.of(group, joined, network.withFaults(remaining));
+    }
+
+    /** Returns whether a node is full because of an injected fault that is not among the remaining ones. */
+    private boolean regainsSpace(int nodeId, List<FaultStatus> remaining) {
+        return reports.get(nodeId).condition() == NodeCondition.FULL
+                && faults.stream().anyMatch(fault -> hasRule(fault, rule -> fillsDisk(rule, nodeId)))
+                && remaining.stream().noneMatch(fault -> hasRule(fault, rule -> fillsDisk(rule, nodeId)));
     }
 
     /** Returns the shards in the order of their ids. */
@@ -541,9 +556,7 @@ public final class Diagnosis {
                 boolean keepsData = !isInMemory || node.condition() == NodeCondition.PAUSED;
                 repaired.put(
                         id, report.withCondition(NodeCondition.UP, keepsData ? followerOfAllGroups(id) : Map.of()));
-            } else if (report.condition() == NodeCondition.FULL
-                    && faults.stream().anyMatch(fault -> hasRule(fault, rule -> fillsDisk(rule, id)))
-                    && remaining.stream().noneMatch(fault -> hasRule(fault, rule -> fillsDisk(rule, id)))) {
+            } else if (regainsSpace(id, remaining)) {
                 repaired.put(id, report.withCondition(NodeCondition.UP, report.replicas()));
             }
         }
