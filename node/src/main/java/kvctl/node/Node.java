@@ -183,7 +183,7 @@ public final class Node {
         Server server = new Server(self, inbox, core::shardMap, memory, stallMs, onFatalError)
                 .withOpenFileLimit(maxFiles)
                 .withFaultRegistry(faults)
-                .withForwarding(peers::isConnected)
+                .withForwarding(peers::isReachableWithoutFaults)
                 .withHostMonitor(new HostMonitor(dataDirectory, tls, backgroundExecutor, peers::linkStates))
                 .withPeers(networkThreads.peers(), peers::connectNow, peers::recordReply);
         Gateway gateway = Gateway.create(self, server, core, peers::isConnected, networkThreads.clients());

@@ -28,6 +28,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the connections that n2 forwards to n1, which is the only replica of the data group. */
 @Timeout(120)
@@ -117,17 +119,40 @@ class ConnectionForwardingTest {
     }
 
     @Test
-    void A13_injectedFaultsApplyToTheSecondHop() throws Exception {
+    void A13_injectedFaultsApplyToTheSecondHopOfAColocatedClient() throws Exception {
         try (TestCluster cluster = createCluster(SETTINGS).startAll();
                 TestFaultInjector faults = new TestFaultInjector(cluster)) {
             awaitBothLeaders(cluster);
-            try (RawClient client = connectToN1(cluster, helloTo(1))) {
+            try (RawClient client = connectToN1(cluster, helloTo(1).placedAt(2))) {
                 faults.inject("f1", "clog n2>n1");
                 long id = client.sendRequest(new Request.GetMap(), 60_000);
                 assertThat(client.receivesNothing()).isTrue();
                 assertThat(firstReply(cluster, helloTo(1).placedAt(1))).isInstanceOf(HelloReply.Refused.class);
                 faults.heal("f1");
                 assertThat(client.awaitResponse(id)).isInstanceOf(Response.MapReply.class);
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void forwardedClientHealsTheCutOfItsSecondHop(boolean isKnownOnlyToTarget) throws Exception {
+        try (TestCluster cluster = createCluster(SETTINGS).startAll();
+                TestFaultInjector faults = new TestFaultInjector(cluster)) {
+            awaitBothLeaders(cluster);
+            faults.inject("f1", "cut n2>n1", "cut n1>n2");
+            assertThat(firstReply(cluster, helloTo(1).placedAt(2))).isInstanceOf(HelloReply.Refused.class);
+            if (isKnownOnlyToTarget) {
+                cluster.stop(2);
+                cluster.start(2);
+            }
+
+            try (RawClient client = connectToN1(cluster, helloTo(1))) {
+                assertThat(((Response.FaultsReply) client.call(new Request.ListFaults())).faults())
+                        .hasSize(1);
+                client.call(new Request.HealFaults("f1"));
+                assertThat(((Response.FaultsReply) client.call(new Request.ListFaults())).faults())
+                        .isEmpty();
             }
         }
     }

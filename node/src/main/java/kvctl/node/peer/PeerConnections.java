@@ -266,6 +266,18 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         return link != null && link.channel != null;
     }
 
+    /**
+     * Returns whether a peer is connected, or may be disconnected only by an injected fault. This node does not know the
+     * faults from before its restart, but a peer that enforces one accepts connections and ignores the handshake.
+     */
+    public boolean isReachableWithoutFaults(int nodeId) {
+        PeerLink link = findLink(nodeId);
+        return link != null
+                && (link.channel != null
+                        || faults.hasLinkFaultsWith(nodeId)
+                        || faults.isEnabled() && link.isHandshakeIncomplete && link.rejectionReason.isEmpty());
+    }
+
     @Override
     public boolean isConnectedWithOtherIncarnation(int nodeId, long incarnation) {
         return isConnected(nodeId) && self.knownPeers().isKnownWithOtherIncarnation(nodeId, incarnation);
@@ -316,6 +328,9 @@ public final class PeerConnections implements NodeCore.PeerTransport {
 
         private volatile @Nullable Channel channel;
         private volatile String rejectionReason = "";
+
+        /** True if the peer accepted the latest connection, but has not completed its handshake. */
+        private volatile boolean isHandshakeIncomplete;
 
         /**
          * True if the peer knows, or knew, this node with a different data directory, for example from before this
@@ -513,6 +528,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         }
 
         private void addHandlers(ChannelPipeline pipeline) {
+            isHandshakeIncomplete = true;
             if (faults.isEnabled()) {
                 pipeline.addLast(PartitionFilter.forOutboundConnection(faults, peer.id()));
             }
@@ -523,6 +539,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         }
 
         private void onConnectFailed(Throwable cause) {
+            isHandshakeIncomplete = false;
             int delayMs = cause instanceof UnknownHostException ? MAX_BACKOFF_MS : backoffMs;
             onDisconnected(String.valueOf(cause.getMessage()), delayMs, false);
         }
@@ -531,6 +548,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
             backoffMs = MIN_BACKOFF_MS;
             disconnectLogged = false;
             channel = connected;
+            isHandshakeIncomplete = false;
             rejectionReason = "";
             LOG.info("{}: connected", peer.name());
         }

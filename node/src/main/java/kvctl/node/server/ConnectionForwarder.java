@@ -42,22 +42,22 @@ final class ConnectionForwarder {
     private final NodeIdentity self;
     private final Server server;
     private final Supplier<ShardMap> shardMap;
-    private final IntPredicate isPeerConnected;
+    private final IntPredicate isPeerReachable;
 
-    ConnectionForwarder(NodeIdentity self, Server server, Supplier<ShardMap> shardMap, IntPredicate isPeerConnected) {
+    ConnectionForwarder(NodeIdentity self, Server server, Supplier<ShardMap> shardMap, IntPredicate isPeerReachable) {
         this.self = self;
         this.server = server;
         this.shardMap = shardMap;
-        this.isPeerConnected = isPeerConnected;
+        this.isPeerReachable = isPeerReachable;
     }
 
-    /** Forwards a connection whose hello this node has accepted, or rejects it if the target is not a connected peer. */
+    /** Forwards a connection whose hello this node has accepted, or rejects it if the target is not a reachable peer. */
     void forward(Channel client, Hello hello) {
         ShardMap.Node target = shardMap.get().nodes().stream()
-                .filter(node -> node.nodeId() == hello.forwardTo() && isPeerConnected.test(node.nodeId()))
+                .filter(node -> node.nodeId() == hello.forwardTo() && isPeerReachable.test(node.nodeId()))
                 .findFirst()
                 .orElse(null);
-        if (target == null || server.faults().hasLinkFaultsWith(hello.at())) {
+        if (target == null || isBlockedByFault(hello)) {
             reject(client, "has no link to node " + hello.forwardTo());
             return;
         }
@@ -74,6 +74,13 @@ final class ConnectionForwarder {
                 .start(HostResolver.SYSTEM, target.host(), target.port());
     }
 
+    private boolean isBlockedByFault(Hello hello) {
+        return hello.at() != 0
+                && (server.faults().hasLinkFaultsWith(hello.at())
+                        || server.faults().isLinkCutTo(hello.forwardTo())
+                        || server.faults().isLinkCutFrom(hello.forwardTo()));
+    }
+
     private void onConnected(Channel client, Hello hello, ShardMap.Node target, ChannelPipeline pipeline) {
         Channel upstream = pipeline.channel();
         if (!client.isActive() || !server.tryAdmitOutbound(upstream)) {
@@ -88,9 +95,11 @@ final class ConnectionForwarder {
         String decoder = client.pipeline().context(FrameDecoder.class).name();
         client.pipeline().addBefore(decoder, null, createWriteTimeout()).addBefore(decoder, null, new Pipe(upstream));
         boolean maySendToken = self.maySendTokenTo((InetSocketAddress) upstream.remoteAddress());
-        // The target treats the client as co-located with this node, so that injected faults apply to the second hop.
+        // Injected faults apply to the second hop only for a co-located client. Other clients must be able to heal
+        // them.
+        int colocatedNodeId = hello.at() == 0 ? 0 : self.nodeId();
         upstream.writeAndFlush(
-                hello.withForwardTo(0).placedAt(self.nodeId()).withToken(maySendToken ? hello.token() : ""));
+                hello.withForwardTo(0).placedAt(colocatedNodeId).withToken(maySendToken ? hello.token() : ""));
     }
 
     private WriteTimeoutHandler createWriteTimeout() {

@@ -208,8 +208,8 @@ public final class Server {
     }
 
     /** Makes the server forward connections to the peers that pass the test. It must be called before {@link #bind}. */
-    public Server withForwarding(IntPredicate isPeerConnected) {
-        forwarder = new ConnectionForwarder(self, this, shardMap, isPeerConnected);
+    public Server withForwarding(IntPredicate isPeerReachable) {
+        forwarder = new ConnectionForwarder(self, this, shardMap, isPeerReachable);
         return this;
     }
 

@@ -222,7 +222,10 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
             });
         }
 
-        /** Connects to the target as {@code ConnectionForwarder} does on a real node. */
+        /**
+         * Connects to the target as {@code ConnectionForwarder} does on a real node. Here, injected faults apply to the
+         * second hop of every client, because simulations use them to model failures of the real network.
+         */
         private void forward(Hello hello) {
             int targetId = hello.forwardTo();
             if (isClosed() || !server.isConnectedTo(targetId) || hasFaultsOnFirstHop()) {

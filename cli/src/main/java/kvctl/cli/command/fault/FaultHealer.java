@@ -45,7 +45,7 @@ public final class FaultHealer {
      * Removes the faults with the given ids, and the given nodes' part of every other fault.
      *
      * @param ids the fault ids; the empty id matches all faults
-     * @return the nodes that timed out and may still enforce what was removed
+     * @return the nodes that did not respond and may still enforce what was removed
      */
     public List<String> heal(Collection<String> ids, Collection<String> nodes) {
         Map<Integer, String> names = new LinkedHashMap<>();
@@ -72,7 +72,9 @@ public final class FaultHealer {
                                 replacements.add(new Question(node, keepOnly(split.remaining(), report))));
             }
         }
-        List<String> unresponsive = new ArrayList<>(cluster.faultController().heal(wholeIds));
+        // The diagnosis comes first, because a node looks dead once only its own end of a cut remains.
+        List<String> unresponsive = new ArrayList<>(cluster.findPossiblyRunning(active.unresponsive()));
+        unresponsive.addAll(cluster.faultController().heal(wholeIds));
         if (!replacements.isEmpty()) {
             unresponsive.addAll(active.paused());
             for (Answer answer : cluster.sendFaultRequests(replacements)) {

@@ -67,8 +67,14 @@ public final class HealFaultsCommand implements Callable<Integer> {
                             : "There was no fault to heal on " + DiagnosisText.list(nodes, "or") + ".");
         }
         if (!unresponsive.isEmpty()) {
-            throw ActiveFaults.nodesTimedOutError(
-                    unresponsive, nodes.isEmpty() ? "kvctl heal" : "kvctl heal " + String.join(" ", nodes));
+            String retry = nodes.isEmpty() ? "kvctl heal" : "kvctl heal " + String.join(" ", nodes);
+            throw healer.activeFaults().paused().containsAll(unresponsive)
+                    ? ActiveFaults.nodesTimedOutError(unresponsive, retry)
+                    : new UserException(
+                            ExitCode.UNREACHABLE,
+                            DiagnosisText.list(unresponsive, "and")
+                                    + " can't be reached from here and may still have faults.",
+                            "run the same command on a machine that reaches every running node");
         }
         if (shell.isTableOutput()) {
             reporter.printRemainingProblems();

@@ -89,9 +89,13 @@ public final class ListFaultsCommand implements Callable<Integer> {
             printLinkMatrix(resolver, faults, console);
             reporter.printRemainingProblems();
         } else {
+            List<String> unknown = resolver.findPossiblyRunning(faults.unresponsive());
             faults.unresponsive().stream()
                     .filter(node -> !faults.paused().contains(node))
-                    .forEach(node -> shell.printInfo(node + " does not respond; it has no faults."));
+                    .forEach(node -> shell.printInfo(node
+                            + (unknown.contains(node)
+                                    ? " does not respond and may have faults."
+                                    : " does not respond; it has no faults.")));
         }
     }
 

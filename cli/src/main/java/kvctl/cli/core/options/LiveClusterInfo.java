@@ -1,6 +1,7 @@
 package kvctl.cli.core.options;
 
 import java.util.List;
+import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
@@ -8,6 +9,7 @@ import kvctl.cluster.RunningFaults;
 import kvctl.cluster.RunningFaults.Answer;
 import kvctl.cluster.RunningFaults.Question;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.health.NodeCondition;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
@@ -97,6 +99,18 @@ public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
     private long faultRequestTimeoutMs(String node) {
         boolean isPaused = shell.diagnoser(connection.targetCluster()).isPaused(node);
         return isPaused ? PAUSED_NODE_TIMEOUT_MS : shell.settings().requestTimeoutMs();
+    }
+
+    /** Returns those of the unreachable nodes that may be running, because no process record or peer shows otherwise. */
+    public List<String> findPossiblyRunning(List<String> unreachable) {
+        if (unreachable.isEmpty() || shell.diagnoser(connection.targetCluster()).controlsProcesses()) {
+            return List.of();
+        }
+        return connection.diagnose().nodes().stream()
+                .filter(node -> node.condition() == NodeCondition.UNKNOWN)
+                .map(NodeDiagnosis::name)
+                .filter(unreachable::contains)
+                .toList();
     }
 
     /** Returns a handle for listing, injecting and removing faults on the cluster's nodes. */
