@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.assertThatNullPointerException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.time.Duration;
@@ -13,12 +14,14 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import kvctl.client.AdminClient;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.Cluster;
 import kvctl.cluster.LocalCluster;
 import kvctl.cluster.Storage;
 import kvctl.cluster.junit.ClusterExtension;
+import kvctl.protocol.Configuration;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -131,6 +134,24 @@ final class ClusterScenarios {
             cluster.leave("g2");
             assertThat(cluster.groupOf("a")).isEqualTo("g1");
             assertThat(client.get("a")).isEqualTo("initial");
+        }
+
+        @Test
+        void cancelledJoinFails(LocalCluster cluster) {
+            AdminClient admin = client.admin();
+            client.await(admin.updateMigrationSettingsAsync(new Request.SteerMoves(true, -1, null, -1)));
+            try {
+                CompletableFuture<Void> join = CompletableFuture.runAsync(() -> cluster.join("g3", "n3"));
+                Configuration joining = await().atMost(Duration.ofMinutes(1))
+                        .until(
+                                () -> client.await(admin.configurationAsync(0)).configuration(),
+                                each -> each.group("g3") != null);
+                client.await(admin.cancelMigrationsAsync(joining.number()));
+
+                assertThatThrownBy(join::join).hasMessageContaining("cancelled: 2 of 2 shards");
+            } finally {
+                client.await(admin.updateMigrationSettingsAsync(new Request.SteerMoves(false, -1, null, -1)));
+            }
         }
 
         @Test

@@ -11,8 +11,10 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.process.LocalNodes;
 import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.ReconfigurationCheck;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
+import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -293,6 +295,7 @@ public final class LocalCluster implements AutoCloseable {
      * @param nodes the nodes that host the group's replicas
      * @throws IllegalArgumentException if the name is invalid or in use, or if {@code nodes} is empty or contains an
      *     unknown node
+     * @throws UserException if another client cancels or reverts the change before this method returns
      */
     public void join(String group, String... nodes) {
         List<Integer> nodeIds = requireNodes(nodes).stream().map(localNodes::id).toList();
@@ -303,6 +306,7 @@ public final class LocalCluster implements AutoCloseable {
      * Removes a replica group, and waits until the remaining groups have taken over its shards. Its nodes keep running.
      *
      * @throws IllegalArgumentException if the group does not exist or is the last one
+     * @throws UserException if another client cancels or reverts the change before this method returns
      */
     public void leave(String group) {
         reconfigure(new Change.Leave(List.of(requireGroupName(group))));
@@ -313,6 +317,7 @@ public final class LocalCluster implements AutoCloseable {
      * shard. Use {@link #shardOf} to find the shard of a key.
      *
      * @throws IllegalArgumentException if the shard or the group does not exist
+     * @throws UserException if another client cancels or reverts the change before this method returns
      */
     public void move(int shard, String group) {
         int shards = localNodes.topology().shards();
@@ -326,18 +331,19 @@ public final class LocalCluster implements AutoCloseable {
     private void reconfigure(Change change) {
         // The controller rejects a change while the migrations of an earlier one are in progress.
         waiter.awaitMap("earlier shard migrations", map -> map.moves() == 0);
-        long number;
         try {
-            number = client.await(client.admin().reconfigureAsync(change, 0, false))
-                    .after()
-                    .number();
+            Response.Reconfigured result = client.await(client.admin().reconfigureAsync(change, 0, false));
+            waiter.awaitMap(
+                    "the shard migrations",
+                    map -> map.number() >= result.after().number() && map.moves() == 0);
+            ReconfigurationCheck.requireInEffect(
+                    result, client.await(client.admin().configurationAsync(0)).configuration());
         } catch (KvException e) {
             if (e.code() == KvException.Code.BAD_REQUEST) {
                 throw new IllegalArgumentException(e.getMessage(), e);
             }
             throw new UserException(ExitCode.UNREACHABLE, e.getMessage(), null, e);
         }
-        waiter.awaitMap("the shard migrations", map -> map.number() >= number && map.moves() == 0);
     }
 
     // --- argument checks ---

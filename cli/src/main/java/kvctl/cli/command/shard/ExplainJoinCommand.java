@@ -70,10 +70,12 @@ final class ExplainJoinCommand implements Callable<Integer> {
 
     private void trackMigrations(Response.Reconfigured change, List<Configuration.Move> moves) {
         moves.forEach(move -> timings.put(move.shardId(), new MigrationTiming()));
-        new MigrationProgress(shell, change).awaitMoves(() -> {
+        MigrationProgress progress = new MigrationProgress(shell, change);
+        progress.awaitMoves(() -> {
+            boolean isComplete = progress.isComplete();
             ShardStatusView view = ShardStatusView.poll(shell.connection());
             moves.forEach(move -> updateMigrationTiming(view, move, timings.get(move.shardId())));
-            return timings.values().stream().noneMatch(timing -> timing.servedMs == null);
+            return isComplete || timings.values().stream().noneMatch(timing -> timing.servedMs == null);
         });
     }
 

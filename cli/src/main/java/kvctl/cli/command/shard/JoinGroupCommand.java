@@ -83,12 +83,21 @@ public final class JoinGroupCommand implements Callable<Integer> {
         if (weight < 1) {
             throw UserException.usage("--weight must be 1 or more, not " + weight + ".", null);
         }
-        List<Change.NewGroup> groups = parseJoinRequest(args).groups();
+        List<Change.NewGroup> requested = parseJoinRequest(args).groups();
+        List<String> names = requested.stream().map(Change.NewGroup::name).toList();
         Configuration current =
                 shell.connection().admin().fetchShardConfiguration(0).configuration();
-        if (!runner.hasExpectedConfigNumberOption()
-                && groups.stream().allMatch(group -> hasAlreadyJoined(current, group))) {
-            return runner.reportAlreadyApplied(shell, "join", current);
+        List<Change.NewGroup> groups = requested.stream()
+                .filter(group -> runner.hasExpectedConfigNumberOption() || !hasAlreadyJoined(current, group))
+                .toList();
+        if (groups.isEmpty()) {
+            return runner.repeatJoin(shell, names, skipQuorumCheck.yes);
+        }
+        // The join of the other groups balances all shards, except on a ring, where displaced shards are pinned.
+        if (groups.size() < requested.size() && current.placement().isRing()) {
+            // An invalid join must be rejected before any shard moves.
+            shell.connection().admin().planReconfiguration(new Change.Join(groups), 0);
+            runner.continueJoin(shell, names, skipQuorumCheck.yes);
         }
         String groupNames = groups.stream().map(Change.NewGroup::name).collect(Collectors.joining(" "));
         int exitCode = runner.submit(shell, "join", groupNames, new Change.Join(groups), skipQuorumCheck.yes);

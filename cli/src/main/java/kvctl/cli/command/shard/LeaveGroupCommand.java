@@ -1,6 +1,5 @@
 package kvctl.cli.command.shard;
 
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.NodeSelector;
@@ -58,9 +57,12 @@ public final class LeaveGroupCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         ShardMap map = shell.connection().fetchShardMap();
-        List<String> names = List.copyOf(new LinkedHashSet<>(groups));
-        if (!runner.hasExpectedConfigNumberOption()
-                && names.stream().allMatch(name -> map.group(name) == null && hasLeftRecently(name))) {
+        List<String> names = groups.stream()
+                .distinct()
+                .filter(name ->
+                        runner.hasExpectedConfigNumberOption() || map.group(name) != null || !hasLeftRecently(name))
+                .toList();
+        if (names.isEmpty()) {
             return runner.reportAlreadyApplied(
                     shell,
                     "leave",
@@ -110,11 +112,12 @@ public final class LeaveGroupCommand implements Callable<Integer> {
      * mistyped group name.
      */
     private boolean hasLeftRecently(String name) {
-        long newest = shell.connection()
-                .admin()
-                .fetchShardConfiguration(0)
-                .configuration()
-                .number();
+        Configuration latest =
+                shell.connection().admin().fetchShardConfiguration(0).configuration();
+        if (latest.group(name) != null) {
+            return false; // The shard map came from a node that has missed the join.
+        }
+        long newest = latest.number();
         for (long number = newest - 1; number > Math.max(0, newest - MAX_CONFIGURATIONS_SEARCHED); number--) {
             if (shell.connection()
                             .admin()

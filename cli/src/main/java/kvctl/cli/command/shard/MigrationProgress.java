@@ -7,10 +7,12 @@ import java.util.Map;
 import java.util.function.BooleanSupplier;
 import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.diagnosis.ObstacleFinder;
+import kvctl.cli.core.shell.ClusterAdmin;
 import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.ProgressDisplay;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
+import kvctl.cluster.view.ReconfigurationCheck;
 import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
@@ -35,7 +37,7 @@ final class MigrationProgress {
     private final Shell shell;
     private final ClusterWait wait;
     private final boolean canRedraw;
-    private final long configurationNumber;
+    private final Response.Reconfigured change;
     private final List<Configuration.Move> moves;
     private final Map<Integer, Long> copiedBytesByShard = new HashMap<>();
     private long lastSampleNs;
@@ -47,7 +49,7 @@ final class MigrationProgress {
         this.lastSampleNs = shell.clock().nowNs();
         this.wait = new ClusterWait(shell, "the shards to move", ObstacleFinder::ofShardMoves);
         this.canRedraw = new ProgressDisplay(shell).canRedraw();
-        this.configurationNumber = change.after().number();
+        this.change = change;
         this.moves = change.before().movesTo(change.after());
     }
 
@@ -59,43 +61,28 @@ final class MigrationProgress {
      */
     String displayUntilComplete() {
         awaitMoves(() -> {
-            int remaining = shell.connection()
-                    .admin()
-                    .fetchShardConfiguration(configurationNumber)
-                    .movesLeft();
+            int remaining = countRemainingMoves();
             if (remaining > 0) {
                 updateDisplay(Math.max(0, moves.size() - remaining));
-            } else {
-                requireNotCancelled();
             }
             return remaining == 0;
         });
         return wait.formatDuration();
     }
 
-    /** A source that has kept a shard serves it under this configuration's number, unlike one that has got it back. */
-    private void requireNotCancelled() {
-        if (shell.connection()
-                        .admin()
-                        .fetchShardConfiguration(0)
-                        .configuration()
-                        .number()
-                <= configurationNumber) {
-            return;
+    /** Returns whether the migrations have ended, and throws if the change has been cancelled or superseded. */
+    boolean isComplete() {
+        return countRemainingMoves() == 0;
+    }
+
+    private int countRemainingMoves() {
+        ClusterAdmin admin = shell.connection().admin();
+        int remaining = admin.fetchShardConfiguration(change.after().number()).movesLeft();
+        if (remaining == 0) {
+            ReconfigurationCheck.requireInEffect(
+                    change, admin.fetchShardConfiguration(0).configuration());
         }
-        ShardStatusView view = ShardStatusView.poll(shell.connection());
-        long kept = moves.stream()
-                .map(move -> view.statusInGroup(move.shardId(), move.fromGroupId()))
-                .filter(status ->
-                        status != null && status.state().equals("serving") && status.number() == configurationNumber)
-                .count();
-        if (kept > 0) {
-            throw new UserException(
-                    ExitCode.CONFLICT,
-                    "The change was cancelled: " + kept + " of " + ReconfigurationRunner.formatShardCount(moves.size())
-                            + " did not move.",
-                    "kvctl query");
-        }
+        return remaining;
     }
 
     /**
@@ -130,9 +117,13 @@ final class MigrationProgress {
         }
     }
 
+    void showCount(int completed, int total) {
+        wait.showProgress(completed + " of " + ReconfigurationRunner.formatShardCount(total) + " moved");
+    }
+
     private void updateDisplay(int completed) {
         if (!canRedraw) {
-            wait.showProgress(completed + " of " + ReconfigurationRunner.formatShardCount(moves.size()) + " moved");
+            showCount(completed, moves.size());
             return;
         }
         ShardStatusView view = ShardStatusView.poll(shell.connection());

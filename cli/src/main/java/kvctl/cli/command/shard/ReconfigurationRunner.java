@@ -12,6 +12,7 @@ import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ReplicaChange;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
+import kvctl.cluster.view.ReconfigurationCheck;
 import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.Change;
@@ -143,10 +144,12 @@ final class ReconfigurationRunner {
         long timeoutMs = shell.settings().requestTimeoutMs();
         ShardMap map = shell.connection().admin().awaitLatestShardMap(timeoutMs);
         Response.Reconfigured result = null;
+        Change submitted = null;
         while (result == null) {
             long number = expectedNumber == null ? map.number() : expectedNumber;
             try {
-                result = planOrCommitChange(shell, commandName + " " + args, change.apply(map), number);
+                submitted = change.apply(map);
+                result = planOrCommitChange(shell, commandName + " " + args, submitted, number);
             } catch (UserException e) {
                 ShardMap next = e.code() == ExitCode.CONFLICT && expectedNumber == null
                         ? shell.connection().admin().awaitLatestShardMap(timeoutMs)
@@ -157,7 +160,67 @@ final class ReconfigurationRunner {
                 map = next;
             }
         }
-        return reportResult(shell, commandName, result, map, true);
+        int exitCode = reportResult(shell, commandName, result, map, true);
+        if (areReplicasInPlace && submitted instanceof Change.Place place) {
+            requireGroups(
+                    shell, place.groups().stream().map(Change.Placed::group).toList());
+        }
+        return exitCode;
+    }
+
+    /** Fails if one of the groups has left while the command was waiting. */
+    private static void requireGroups(Shell shell, List<String> names) {
+        ShardMap map =
+                shell.connection().admin().awaitLatestShardMap(shell.settings().requestTimeoutMs());
+        Configuration latest =
+                shell.connection().admin().fetchShardConfiguration(0).configuration();
+        for (String name : names) {
+            if (latest.group(name) == null
+                    && !map.group(ShardMap.CONTROLLER).name().equals(name)) {
+                throw ReconfigurationCheck.conflict(name + " has left.");
+            }
+        }
+    }
+
+    /** Completes the join of groups that all exist already, and prints the result. */
+    int repeatJoin(Shell shell, List<String> names, boolean skipQuorumCheck) {
+        Response.Reconfigured result = continueJoin(shell, names, skipQuorumCheck);
+        requireGroups(shell, names);
+        int moves = result.before().movesTo(result.after()).size();
+        if (moves == 0) {
+            return reportAlreadyApplied(shell, "join", result.before());
+        } else if (plan) {
+            return printMigrationPlan(shell, result);
+        } else if (shell.isTableOutput()) {
+            ReconfigurationText text =
+                    new ReconfigurationText(result, shell.connection().shardMap());
+            printWrapped(shell, "Moved " + formatShardCount(moves) + ". " + text.distribution());
+        } else {
+            printCommittedChange(shell, "join", result, false);
+        }
+        return 0;
+    }
+
+    /** Moves the shards that a cancellation has kept from the groups, or only plans that, and returns the moves. */
+    Response.Reconfigured continueJoin(Shell shell, List<String> names, boolean skipQuorumCheck) {
+        validateOptions();
+        JoinContinuation continuation = new JoinContinuation(shell, names);
+        Response.Reconfigured result = continuation.plan();
+        boolean isComplete = result.before().number() == result.after().number();
+        if (plan) {
+            return result;
+        } else if (isComplete) {
+            awaitMoves(shell, continuation::awaitEarlierMigrations);
+            return result;
+        } else if (noWait) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    result.why() + " The join can continue only while this command runs.",
+                    "run the same command without --no-wait");
+        }
+        continuation.awaitEarlierMigrations();
+        continuation.execute(result, skipQuorumCheck);
+        return result;
     }
 
     /**

@@ -17,15 +17,18 @@ import kvctl.cli.SimulatedShell;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.client.KvClient;
 import kvctl.node.health.GroupDiagnosis;
+import kvctl.protocol.Change;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.Placement;
 import kvctl.protocol.ShardMap;
 import kvctl.sim.SeedRange;
+import kvctl.text.ExitCode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs the commands that take a change back on a simulated cluster, whose controller and g1 are on n1 to n3. */
@@ -105,14 +108,127 @@ class CancelMigrationsCommandTest {
         assertThat(run("start n4", "wait migrated", "query")).doesNotContain("g2");
     }
 
-    @Test
-    void waitingCommandReportsTheCancellation() {
+    @ParameterizedTest
+    @CsvSource({
+        "sleep 1ms, join g2 n4 --wait",
+        "sleep 1ms, explain join g2 n4",
+        "join g2 n4, join g2 n4 --wait",
+        "join g2 n4; replica add g1 n5, join g2 n4 --wait"
+    })
+    void waitingCommandReportsTheCancellation(String setup, String line) {
         start(1, Placement.BALANCED);
-        run("migrate pause");
+        run(("migrate pause; " + setup).split("; "));
         KvClient other = kvctl.cluster().client(null, 5_000);
-        kvctl.cluster().later(5_000, () -> other.admin().cancelMigrationsAsync(2));
+        kvctl.cluster()
+                .later(
+                        5_000,
+                        () -> other.admin()
+                                .configurationAsync(0)
+                                .thenAccept(latest -> other.admin()
+                                        .cancelMigrationsAsync(
+                                                latest.configuration().number())));
 
-        assertThat(kvctl.run("join g2 n4 --wait").assertExitCode(7).err()).contains("cancelled: 6 of 6 shards");
+        assertThat(kvctl.runAndCancelAfter(30_000, line).assertExitCode(7).err())
+                .contains("cancelled", "6 of 6 shards");
+    }
+
+    static Stream<Arguments> cancelledChanges() {
+        return Stream.of(Placement.BALANCED, new Placement(Placement.DEFAULT_VNODES))
+                .flatMap(placement -> Stream.of(
+                        Arguments.of(placement, "sleep 1ms", "join g2 n4"),
+                        Arguments.of(placement, "sleep 1ms", "join g2 n4 g3 n5 g4 n6"),
+                        Arguments.of(placement, "join g2 n4 g3 n5 g4 n6 g5 n7 --wait", "leave g2 g3 g4 g5")));
+    }
+
+    @ParameterizedTest
+    @MethodSource("cancelledChanges")
+    void repeatedCommandFinishesAHalfCancelledChange(Placement placement, String setup, String change) {
+        start(1, placement);
+        run(setup, "migrate slow 1s", change);
+        List<String> planned = shardCounts();
+        run("sleep 3800ms", "migrate cancel", "migrate slow off");
+        List<String> partial = shardCounts();
+        assertThat(partial).isNotEqualTo(planned);
+
+        assertThat(run(change + " --plan")).contains("g1");
+        assertThat(shardCounts()).isEqualTo(partial);
+        assertThat(run(change + " --wait -o tsv").lines()).hasSize(2);
+
+        assertThat(shardCounts()).isEqualTo(planned);
+        assertThat(run(change)).contains("Already done");
+        IntStream.range(0, KEYS).forEach(i -> assertThat(run("get key" + i)).isEqualTo("value" + i));
+    }
+
+    private List<String> shardCounts() {
+        return run("query")
+                .lines()
+                .map(row -> row.split("\t", -1))
+                .map(row -> row[0] + " " + row[3])
+                .sorted()
+                .toList();
+    }
+
+    @Test
+    void joinUndoesAHalfCancelledLeave() {
+        start(1, Placement.BALANCED);
+        String before = run("join g2 n4 --wait", "query");
+        run("migrate slow 1s", "leave g2", "sleep 3800ms", "migrate cancel", "migrate slow off");
+
+        assertThat(kvctl.run("join g2 n4 --no-wait").assertExitCode(7).err()).contains("without --no-wait");
+        assertThat(run("join g2 n4", "query")).isEqualTo(before);
+    }
+
+    @Test
+    void interruptedContinuationCanBeRepeated() {
+        start(1, Placement.BALANCED);
+        String planned = run("migrate slow 1s", "join g2 n4", "query");
+        run("sleep 3800ms", "migrate cancel");
+        kvctl.run("join g2 n4 --max-wait 1s").assertExitCode(10);
+        run("migrate cancel");
+        kvctl.run("join g2 n4 --max-wait 1s").assertExitCode(10);
+
+        assertThat(run("join g2 n4", "query")).isEqualTo(planned);
+    }
+
+    @Test
+    void repeatedJoinKeepsAShardThatWasMovedAway() {
+        start(1, Placement.BALANCED);
+        String moved = run("join g2 n4 --wait", "move 6 g1 --wait", "query");
+
+        assertThat(run("join g2 n4 --wait")).contains("Already done");
+        assertThat(run("query")).isEqualTo(moved);
+    }
+
+    @Test
+    void repeatedJoinFailsWhileItsCancellationIsUndecided() {
+        start(1, Placement.BALANCED);
+        run("migrate pause --at freeze", "join g2 n4", "sleep 3s", "kill n4");
+        kvctl.run("migrate cancel").assertExitCode(7);
+
+        kvctl.run("join g2 n4 --yes --no-wait").assertExitCode(7);
+    }
+
+    @Test
+    void repeatedJoinFailsIfTheSourceCannotReportItsShards() {
+        start(1, Placement.BALANCED);
+        run("join g2 n4 --wait", "leave g1 --wait", "migrate slow 1s", "join g3 n5", "sleep 3800ms");
+        run("migrate cancel", "kill n4");
+
+        assertThat(kvctl.run("join g3 n5")
+                        .assertExitCode(ExitCode.NO_QUORUM.code())
+                        .err())
+                .contains("start n4");
+    }
+
+    @Test
+    void replicaChangeFailsIfItsGroupLeavesMeanwhile() {
+        start(1, Placement.BALANCED);
+        run("join g2 n4 --wait", "isolate n5");
+        KvClient other = kvctl.cluster().client(null, 5_000);
+        kvctl.cluster().later(5_000, () -> other.admin().reconfigureAsync(new Change.Leave(List.of("g2")), 0, false));
+
+        assertThat(kvctl.run("replica add g2 n5 --wait").assertExitCode(7).err())
+                .contains("g2 has left");
     }
 
     @Test
