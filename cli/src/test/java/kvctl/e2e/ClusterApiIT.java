@@ -76,7 +76,7 @@ final class ClusterApiIT {
                 .contains("FAILED failsWithBrokenCluster(")
                 .containsOnlyOnce("kvctl node logs for")
                 .containsPattern("kvctl node logs for failsWithBrokenCluster.*:\n--- n\\d node.log")
-                .endsWith("6 passed, 1 failed\n");
+                .endsWith("7 passed, 1 failed\n");
     }
 
     @Test
