@@ -224,6 +224,8 @@ final class OldReleaseDataIT {
         assertKeysMatchListing(listing);
         assertConfigurationMatches(home.resolve("configuration.json"));
 
+        assertThat(kvctl.run("doctor").out()).contains("The data needs release dd0a4565 or later.");
+
         kvctl.run("-e", "migrate resume", "-e", "wait migrated", "-e", "move 0 g2 --wait")
                 .assertSuccess();
         assertKeysMatchListing(listing);

@@ -15,6 +15,7 @@ import kvctl.net.HostResolver;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.KnownPeers;
 import kvctl.node.auth.NodeIdentity;
+import kvctl.node.core.DataVersion;
 import kvctl.node.core.NodeCore;
 import kvctl.node.fault.FaultRegistry;
 import kvctl.node.gateway.Gateway;
@@ -166,15 +167,13 @@ public final class Node {
         NodeIdentity self = new NodeIdentity(
                 topology.cluster(), topology, node, storage.incarnation(), knownPeers, config.access(), tls);
         NetworkThreads networkThreads = new NetworkThreads(name);
-        ExecutorService backgroundExecutor =
-                Executors.newSingleThreadExecutor(new DefaultThreadFactory(name + "-helper", true));
+        ExecutorService executor = Executors.newSingleThreadExecutor(new DefaultThreadFactory(name + "-helper", true));
         Inbox inbox = createInbox(memory).withWakeUpExecutor(networkThreads.clients());
         PeerConnections peers =
                 new PeerConnections(self, networkThreads.peers(), HostResolver.SYSTEM, faults, inbox::wake, memory);
         faults.start(networkThreads.clients(), new LinkFaultApplier(faults, peers, inbox, networkThreads.peers()));
         long nowMs = MonotonicClock.nowMs();
-        ProcessMetrics processMetrics =
-                new ProcessMetrics(dataDirectory, backgroundExecutor, nowMs, faults::activeFaultIds);
+        ProcessMetrics processMetrics = new ProcessMetrics(dataDirectory, executor, nowMs, faults::activeFaultIds);
         SplittableRandom random = new SplittableRandom(SystemRandom.nextLong());
         NodeCore.Dependencies dependencies =
                 new NodeCore.Dependencies(storage, peers, random, processMetrics::snapshot, memory);
@@ -184,7 +183,7 @@ public final class Node {
                 .withOpenFileLimit(maxFiles)
                 .withFaultRegistry(faults)
                 .withForwarding(peers::isReachableWithoutFaults)
-                .withHostMonitor(new HostMonitor(dataDirectory, tls, backgroundExecutor, peers::linkStates))
+                .withHostMonitor(new HostMonitor(dataDirectory, tls, executor, peers::linkStates, core::dataVersion))
                 .withPeers(networkThreads.peers(), peers::connectNow, peers::recordReply);
         Gateway gateway = Gateway.create(self, server, core, peers::isConnected, networkThreads.clients());
         server.setGateway(
@@ -193,7 +192,7 @@ public final class Node {
                 new RespDispatcher(gateway)::addHandlerToPipeline);
         NodeLoop.OutputSinks links = new NodeLoop.OutputSinks(peers::flush, server::flush, server.metrics());
         NodeLoop loop = new NodeLoop(inbox, core, storage, links, faults, onFatalError);
-        Node running = new Node(node, networkThreads, backgroundExecutor, server, peers, loop);
+        Node running = new Node(node, networkThreads, executor, server, peers, loop);
         try {
             server.bind(networkThreads.clients(), config.bindNode());
         } catch (IOException e) {
@@ -374,6 +373,12 @@ public final class Node {
                             node.settings().memoryBytes(),
                             diskFaults)
                     : Storage.open(dataDirectory, identity, storageConfig, diskFaults);
+            try {
+                DataVersion.checkReadable(storage.nodeMetadata(), node.name());
+            } catch (StorageException e) {
+                storage.close();
+                throw e;
+            }
             storage.lendMemory(memory::borrowedBytes);
             bootstrapRecord.persist();
             lastBuild.recordCurrentBuild();

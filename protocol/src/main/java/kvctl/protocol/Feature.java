@@ -52,7 +52,9 @@ public enum Feature {
      * Cancelling migrations, and changing the membership during them. The controller's leader also checks the stopped
      * nodes that must apply these entries.
      */
-    MIGRATION_AMENDMENTS(13, Gate.CONNECTED_NODES);
+    MIGRATION_AMENDMENTS(13, Gate.CONNECTED_NODES),
+    /** The version that a node's data needs, in its health report. */
+    DATA_VERSION_REPORT(14, Gate.RECEIVER);
 
     /** The processes that must support a feature before it is used. */
     public enum Gate {

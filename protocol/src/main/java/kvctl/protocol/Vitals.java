@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param ends the expiry times of the certificates that the node is using, or null without TLS
  * @param links the node's connections to the other nodes
  * @param flaws the permission problems of the node's data directory
+ * @param dataVersion internal: the protocol version that a release needs to read the node's data, or 0 if it is unknown
  */
 public record Vitals(
         long nowMs,
@@ -23,7 +24,26 @@ public record Vitals(
         long backupMs,
         Tls.@Nullable Ends ends,
         List<Link> links,
-        List<FileFlaw> flaws) {
+        List<FileFlaw> flaws,
+        int dataVersion) {
+    /** Creates a report without a data version. */
+    public Vitals(
+            long nowMs,
+            long openFiles,
+            long mostFiles,
+            long backupMs,
+            Tls.@Nullable Ends ends,
+            List<Link> links,
+            List<FileFlaw> flaws) {
+        this(nowMs, openFiles, mostFiles, backupMs, ends, links, flaws, 0);
+    }
+
+    /** Returns a copy of this report that older clients can decode. */
+    @Internal
+    public Vitals withoutDataVersion() {
+        return new Vitals(nowMs, openFiles, mostFiles, backupMs, ends, links, flaws);
+    }
+
     /**
      * The state of a node's outbound connection to one peer.
      *
@@ -52,6 +72,9 @@ public record Vitals(
             writer.string(flaw.owner());
             writer.string(flaw.user());
         });
+        if (dataVersion != 0) {
+            out.varint(dataVersion);
+        }
     }
 
     static Vitals decode(BytesReader in) throws ProtocolException {
@@ -63,6 +86,15 @@ public record Vitals(
                 in.bool() ? new Tls.Ends(in.varint(), in.varint()) : null,
                 in.readList(3, reader -> new Link(reader.string(), reader.bool(), reader.string())),
                 in.readList(
-                        4, reader -> new FileFlaw(reader.bool(), reader.string(), reader.string(), reader.string())));
+                        4, reader -> new FileFlaw(reader.bool(), reader.string(), reader.string(), reader.string())),
+                in.remaining() > 0 ? readDataVersion(in) : 0);
+    }
+
+    private static int readDataVersion(BytesReader in) throws ProtocolException {
+        int version = in.varint(Integer.MAX_VALUE);
+        if (version == 0) {
+            throw new ProtocolException("an unknown data version must be omitted");
+        }
+        return version;
     }
 }

@@ -1,6 +1,7 @@
 package kvctl.node.controller;
 
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.Change;
@@ -31,6 +32,9 @@ import org.jspecify.annotations.Nullable;
  * must not modify the arrays in returned objects. Not thread-safe.
  */
 public final class Controller implements StateMachine {
+    private static final Response FIRST_JOIN_REJECTION =
+            badRequest("The first join can't be cancelled, because no other group could keep the shards.");
+
     private final GroupTables tables;
     private final ShardMap initialMap;
     private final Configuration initialConfiguration;
@@ -203,9 +207,7 @@ public final class Controller implements StateMachine {
     private Response apply(long index, ControllerCommand command) {
         if (command instanceof ControllerCommand.Reconfigure reconfigure) {
             ReconfigurationResult decision = evaluateReconfiguration(reconfigure, index);
-            if (decision.response instanceof Response.Reconfigured reconfigured
-                    && reconfigured.after().number()
-                            > state.latestConfiguration().number()) {
+            if (decision.response instanceof Response.Reconfigured reconfigured && isNewConfiguration(reconfigured)) {
                 configurations.put(
                         new ConfigurationStore.StoredConfiguration(reconfigured.after(), reconfigured.why()));
                 configurations.indexByRequestId(
@@ -224,7 +226,7 @@ public final class Controller implements StateMachine {
             endMigration(kept.shardId(), true, index);
         } else if (command instanceof ControllerCommand.CancelMigrations cancel) {
             if (state.isFirstAssignment()) {
-                return badRequest("The first join can't be cancelled, because no other group could keep the shards.");
+                return FIRST_JOIN_REJECTION;
             }
             state.cancelMigrations(cancel.number(), index);
         } else if (command instanceof ControllerCommand.MembershipChangeCompleted placed) {
@@ -234,6 +236,10 @@ public final class Controller implements StateMachine {
             applyReadmitAfterDiskLoss(readmit, index);
         }
         return new Response.Ok();
+    }
+
+    private boolean isNewConfiguration(Response.Reconfigured response) {
+        return response.after().number() > state.latestConfiguration().number();
     }
 
     private void endMigration(int shardId, boolean isKept, long index) {
@@ -349,6 +355,52 @@ public final class Controller implements StateMachine {
         return evaluateReconfiguration(
                         toReconfigureCommand(request, overlapsMigrations(request.change())), lastApplied + 1)
                 .response;
+    }
+
+    /** Returns the first protocol version that can decode an encoded command. */
+    public static int minVersion(byte[] command) {
+        return ControllerCommand.decode(command).minVersion();
+    }
+
+    /**
+     * Returns the response to a reconfiguration or a cancellation that would change nothing as the next log entry, and
+     * null for any other command.
+     */
+    public @Nullable Response responseIfNoOp(byte[] encoded) {
+        reloadIfSnapshotInstalled();
+        ControllerCommand command = ControllerCommand.decode(encoded);
+        if (command instanceof ControllerCommand.Reconfigure reconfigure) {
+            Response response = evaluateReconfiguration(reconfigure, lastApplied + 1).response;
+            return response instanceof Response.Reconfigured result && isNewConfiguration(result) ? null : response;
+        } else if (command instanceof ControllerCommand.CancelMigrations cancel) {
+            if (state.isFirstAssignment()) {
+                return FIRST_JOIN_REJECTION;
+            }
+            return state.canCancel(cancel.number()) ? null : new Response.Ok();
+        }
+        return null;
+    }
+
+    /**
+     * Returns whether a command that would take effect now also does so after the given entries. Entries that end some
+     * migrations but not the last one are allowed, because a steady stream of them must not delay a cancellation.
+     */
+    public boolean isPredictionValidAfter(List<Entry> unapplied) {
+        reloadIfSnapshotInstalled();
+        BitSet endedShards = new BitSet();
+        for (Entry entry : unapplied) {
+            if (entry.kind() == Entry.EntryKind.COMMAND) {
+                ControllerCommand command = ControllerCommand.decode(entry.command());
+                if (command instanceof ControllerCommand.ShardMoved moved) {
+                    endedShards.set(moved.shardId());
+                } else if (command instanceof ControllerCommand.ShardKept kept) {
+                    endedShards.set(kept.shardId());
+                } else {
+                    return false;
+                }
+            }
+        }
+        return endedShards.isEmpty() || endedShards.cardinality() < state.remainingMoveCount();
     }
 
     /** Returns whether the request has created a configuration, so that proposing it again changes nothing. */

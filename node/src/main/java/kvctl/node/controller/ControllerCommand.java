@@ -4,6 +4,8 @@ import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Change;
 import kvctl.protocol.ConfigurationCodec;
+import kvctl.protocol.Feature;
+import kvctl.protocol.Hello;
 import kvctl.protocol.Limits;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.ProtocolException;
@@ -15,6 +17,9 @@ sealed interface ControllerCommand {
     /** The maximum size of an encoded command. A join of 256 groups with 9 nodes each needs less than half of it. */
     int MAX_BYTES = 64 << 10;
 
+    /** Returns the first protocol version that can decode this command. */
+    int minVersion();
+
     /**
      * Requests a change that creates the next configuration.
      *
@@ -22,16 +27,43 @@ sealed interface ControllerCommand {
      *     type code, because an entry that older releases refused must be refused again when a log is replayed.
      */
     record Reconfigure(RequestId id, long expectedNumber, Change change, boolean overlapsMigrations)
-            implements ControllerCommand {}
+            implements ControllerCommand {
+        @Override
+        public int minVersion() {
+            if (overlapsMigrations) {
+                return Feature.MIGRATION_AMENDMENTS.version();
+            } else if (change instanceof Change.AddNode add && !add.zone().isEmpty()) {
+                return Feature.ZONES.version();
+            }
+            return ReplicaPlacementPlanner.isMembershipChange(change)
+                    ? Feature.MEMBERSHIP_CHANGES.version()
+                    : Hello.OLDEST_VERSION;
+        }
+    }
 
     /** Cancels the migrations that were in progress in configuration {@code number}, unless they have ended. */
-    record CancelMigrations(long number) implements ControllerCommand {}
+    record CancelMigrations(long number) implements ControllerCommand {
+        @Override
+        public int minVersion() {
+            return Feature.MIGRATION_AMENDMENTS.version();
+        }
+    }
 
     /** Records that the source of a cancelled migration keeps its shard. */
-    record ShardKept(int shardId, long number) implements ControllerCommand {}
+    record ShardKept(int shardId, long number) implements ControllerCommand {
+        @Override
+        public int minVersion() {
+            return Feature.MIGRATION_AMENDMENTS.version();
+        }
+    }
 
     /** Records that a shard has reached its owner in configuration {@code number}. */
-    record ShardMoved(int shardId, long number) implements ControllerCommand {}
+    record ShardMoved(int shardId, long number) implements ControllerCommand {
+        @Override
+        public int minVersion() {
+            return Hello.OLDEST_VERSION;
+        }
+    }
 
     /**
      * Pauses, resumes or throttles shard migrations.
@@ -46,13 +78,28 @@ sealed interface ControllerCommand {
             @Nullable Boolean paused,
             long bytesPerS,
             @Nullable MigrationPhase pauseAt,
-            int phaseDelayMs) implements ControllerCommand {}
+            int phaseDelayMs) implements ControllerCommand {
+        @Override
+        public int minVersion() {
+            return pauseAt != null || phaseDelayMs >= 0 ? Feature.MIGRATION_PHASES.version() : Hello.OLDEST_VERSION;
+        }
+    }
 
     /** Records that a group has completed the membership change requested at log index {@code requestIndex}. */
-    record MembershipChangeCompleted(int groupId, long requestIndex) implements ControllerCommand {}
+    record MembershipChangeCompleted(int groupId, long requestIndex) implements ControllerCommand {
+        @Override
+        public int minVersion() {
+            return Feature.MEMBERSHIP_CHANGES.version();
+        }
+    }
 
     /** Readmits a node that has lost its disk to the cluster. {@code incarnation} identifies its new disk. */
-    record ReadmitNodeAfterDiskLoss(int nodeId, long incarnation) implements ControllerCommand {}
+    record ReadmitNodeAfterDiskLoss(int nodeId, long incarnation) implements ControllerCommand {
+        @Override
+        public int minVersion() {
+            return Feature.MEMBERSHIP_CHANGES.version();
+        }
+    }
 
     /** The idempotency key of a request, by which a retry is recognized. */
     record RequestId(long ms, long random) {}

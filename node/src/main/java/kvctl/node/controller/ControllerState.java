@@ -151,9 +151,14 @@ final class ControllerState {
         desiredMembership = desiredMembership.withMigrations(amendment);
     }
 
+    /** Returns whether the migrations of configuration {@code number} are in progress and not yet cancelled. */
+    boolean canCancel(long number) {
+        return !pendingShards.isEmpty() && !isCancelling() && number >= migrationNumber() && number <= latest.number();
+    }
+
     /** Starts to cancel the migrations that were in progress in configuration {@code number}, if they still are. */
     void cancelMigrations(long number, long index) {
-        if (!pendingShards.isEmpty() && !isCancelling() && number >= migrationNumber() && number <= latest.number()) {
+        if (canCancel(number)) {
             amendMigrations(new MigrationAmendment(migrationNumber(), true, List.of()));
             revision = index;
         }

@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Feature;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.ShardMap;
 
@@ -165,13 +166,24 @@ public record DesiredMembership(
         });
         // The remaining fields are written only if they are needed, because older releases reject additional bytes.
         boolean isAmended = !migrations.equals(MigrationAmendment.NONE);
-        if (isAmended
-                || addedNodes.values().stream().anyMatch(node -> !node.zone().isEmpty())) {
+        if (isAmended || hasZones()) {
             addedNodes.values().forEach(node -> out.string(node.zone()));
         }
         if (isAmended) {
             migrations.write(out);
         }
+    }
+
+    /** Returns a protocol version that suffices to decode this membership. */
+    public int minVersion() {
+        if (!migrations.equals(MigrationAmendment.NONE)) {
+            return Feature.MIGRATION_AMENDMENTS.version();
+        }
+        return (hasZones() ? Feature.ZONES : Feature.MEMBERSHIP_CHANGES).version();
+    }
+
+    private boolean hasZones() {
+        return addedNodes.values().stream().anyMatch(node -> !node.zone().isEmpty());
     }
 
     /** Decodes a membership from all remaining bytes of the reader. */

@@ -27,7 +27,7 @@ final class AdminHandler {
     private final LeaderTracker leaders;
     private final NodeStatusReporter reporter;
     private final ReadHandler reads;
-    private final WriteHandler writes;
+    private final ControllerChangeProposer proposer;
 
     AdminHandler(LocalGroups groups, ReadHandler reads, WriteHandler writes) {
         this.self = groups.replicaManager().localNode();
@@ -37,7 +37,7 @@ final class AdminHandler {
         this.leaders = groups.leaders();
         this.reporter = groups.reporter();
         this.reads = reads;
-        this.writes = writes;
+        this.proposer = new ControllerChangeProposer(groups, writes);
     }
 
     void handle(PendingRequest pending) {
@@ -96,7 +96,7 @@ final class AdminHandler {
             pending.respond(versionRejection);
             return;
         }
-        writes.propose(pending, ShardMap.CONTROLLER, () -> Controller.encodeMigrationSettings(steer));
+        proposer.propose(pending, () -> Controller.encodeMigrationSettings(steer));
     }
 
     /**
@@ -140,14 +140,14 @@ final class AdminHandler {
         } else if (controller.overlapsMigrations(resolved.change())) {
             proposeAmendment(pending, () -> Controller.encodeReconfigure(resolved, true));
         } else {
-            writes.propose(pending, ShardMap.CONTROLLER, () -> Controller.encodeReconfigure(resolved));
+            proposer.propose(pending, () -> Controller.encodeReconfigure(resolved));
         }
     }
 
     private void proposeAmendment(PendingRequest pending, Supplier<byte[]> command) {
         Refused rejection = leaders.isLeader(ShardMap.CONTROLLER) ? groups.checkMigrationsCanBeAmended() : null;
         if (rejection == null) {
-            writes.propose(pending, ShardMap.CONTROLLER, command);
+            proposer.propose(pending, command);
         } else {
             pending.respond(rejection);
         }

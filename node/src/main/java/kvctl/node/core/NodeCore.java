@@ -46,6 +46,8 @@ import org.jspecify.annotations.Nullable;
 public final class NodeCore {
     private final int nodeId;
     private final Storage storage;
+    private final DataVersion dataVersion;
+    private final VersionRecordingStore raftStore;
     private final MultiRaft raft;
     private final ReplicaManager replicaManager;
     private final ShardMapCache mapCache;
@@ -170,10 +172,13 @@ public final class NodeCore {
                 : new DiskSpaceTracker(nodeId, dependencies.transport());
         this.memory = dependencies.memory();
         this.maxEntryDelayMs = self.settings().electionMs() / 3;
+        this.dataVersion = new DataVersion(storage.nodeMetadata());
+        this.raftStore = new VersionRecordingStore(storage, dataVersion);
         this.raft = new MultiRaft(
-                nodeId, storage, new RaftOutbox(), dependencies.limits().fullLogBytes());
+                nodeId, raftStore, new RaftOutbox(), dependencies.limits().fullLogBytes());
         this.replicaManager = new ReplicaManager(topology, self, raft, watermarks, dependencies);
         this.mapCache = new ShardMapCache(nodeId, topology, storage.nodeMetadata(), dependencies.transport(), nowMs);
+        dataVersion.raiseTo(mapCache.desiredMembership().minVersion());
         this.migrator = new ShardMigrator(
                 nodeId, migrationLimits, raft, replicaManager, mapCache::shardMap, dependencies.transport());
         this.membership = new MembershipReconciler(
@@ -195,6 +200,11 @@ public final class NodeCore {
         tryBootstrapCluster();
         reconcileWithShardMap(nowMs);
         syncMapFromController(nowMs);
+    }
+
+    /** Returns the protocol version that a release needs to read this node's data. Any thread may call this. */
+    public int dataVersion() {
+        return dataVersion.get();
     }
 
     /** Passes Raft's messages to the transport. */
@@ -383,6 +393,7 @@ public final class NodeCore {
      */
     public void finishIteration(long nowMs) {
         router.setNowMs(nowMs);
+        raftStore.recordLoadedTables(replicaManager);
         raft.finishIteration(nowMs);
         if (!replicaManager.isNodeAdmitted() && tryBootstrapCluster()) {
             reconcileWithShardMap(nowMs);
@@ -424,6 +435,7 @@ public final class NodeCore {
     }
 
     private void updateShardMap(ShardMap newMap, DesiredMembership desiredMembership, long nowMs) {
+        dataVersion.raiseTo(desiredMembership.minVersion());
         if (mapCache.updateIfNewer(newMap, desiredMembership)) {
             reconcileWithShardMap(nowMs);
         }

@@ -141,7 +141,11 @@ final class PlacementAgent implements PlacementManager.Host {
         if (!isIdle || overlaps && groups.checkMigrationsCanBeAmended() != null) {
             return false;
         }
-        raft.propose(ShardMap.CONTROLLER, Controller.encodeReconfigure(request, overlaps), CompletionCallback.IGNORE);
+        byte[] command = Controller.encodeReconfigure(request, overlaps);
+        if (overlaps && replicas.controllerStateMachine().responseIfNoOp(command) != null) {
+            return false; // The entry would only prevent a rollback.
+        }
+        raft.propose(ShardMap.CONTROLLER, command, CompletionCallback.IGNORE);
         return true;
     }
 

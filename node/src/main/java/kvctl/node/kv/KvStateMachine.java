@@ -12,6 +12,7 @@ import kvctl.node.kv.command.PutBatchCommand;
 import kvctl.node.kv.command.RaiseKeyVersionsCommand;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.kv.command.ShardFormatUpgradeCommand;
+import kvctl.protocol.Feature;
 import kvctl.protocol.ProtocolException;
 import kvctl.raft.Entry;
 import kvctl.raft.Invariant;
@@ -252,6 +253,14 @@ public final class KvStateMachine implements StateMachine {
     public boolean hasHeldShardInUpgradedFormat() {
         reloadIfTablesReplaced();
         return shards.hasHeldNewFormatShard();
+    }
+
+    /** Returns a protocol version that suffices to read the tables, regardless of the entries that produced them. */
+    public int minVersion() {
+        reloadIfTablesReplaced();
+        boolean isCancelling =
+                shards.all().stream().anyMatch(shard -> shard.dropping && shard.status != ShardState.Status.FROZEN);
+        return (isCancelling ? Feature.MIGRATION_AMENDMENTS : Feature.SHARD_UPGRADE).version();
     }
 
     /**

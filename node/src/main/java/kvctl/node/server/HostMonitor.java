@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.Request;
@@ -43,6 +44,7 @@ public final class HostMonitor {
     private final Tls.@Nullable Ends certificateExpiry;
     private final Executor blockingExecutor;
     private final Supplier<List<Vitals.Link>> peerLinks;
+    private final IntSupplier dataVersion;
     private volatile long lastBackupMs;
 
     // Concurrent callers share one pending task of each kind, so that clients cannot fill the executor's queue.
@@ -76,12 +78,17 @@ public final class HostMonitor {
      * @param tls the node's TLS configuration, or null if connections are not encrypted
      */
     public HostMonitor(
-            Path dataDirectory, @Nullable Tls tls, Executor blockingExecutor, Supplier<List<Vitals.Link>> peerLinks) {
+            Path dataDirectory,
+            @Nullable Tls tls,
+            Executor blockingExecutor,
+            Supplier<List<Vitals.Link>> peerLinks,
+            IntSupplier dataVersion) {
         this.dataDirectory = dataDirectory;
         this.backupTimeFile = dataDirectory.resolve("last-backup");
         this.certificateExpiry = tls == null ? null : tls.ends();
         this.blockingExecutor = blockingExecutor;
         this.peerLinks = peerLinks;
+        this.dataVersion = dataVersion;
         try {
             lastBackupMs = Math.max(
                     0, Long.parseLong(Files.readString(backupTimeFile, US_ASCII).strip()));
@@ -166,7 +173,8 @@ public final class HostMonitor {
                 lastBackupMs,
                 certificateExpiry,
                 peerLinkStates(),
-                problems));
+                problems,
+                dataVersion.getAsInt()));
     }
 
     /**

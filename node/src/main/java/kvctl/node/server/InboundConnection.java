@@ -276,7 +276,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
                 .thenAcceptAsync(
                         response -> {
                             inFlight.decrementAndGet();
-                            respondFromEventLoop(id, response);
+                            respondFromEventLoop(id, OlderClients.adapt(request, response, hello.maxVersion()));
                         },
                         channel.eventLoop());
     }

@@ -26,8 +26,11 @@ final class OlderClients {
                     .toList());
         } else if (response instanceof Response.StatusReply reply && !Feature.LATENCY_REPORTS.isSupportedBy(version)) {
             return new Response.StatusReply(adaptStatus(reply.status(), version));
+        } else if (response instanceof Response.VitalsReply reply
+                && !Feature.DATA_VERSION_REPORT.isSupportedBy(version)) {
+            return new Response.VitalsReply(reply.vitals().withoutDataVersion());
         }
-        return !Feature.TRANSACTIONS.isSupportedBy(version) ? withoutTtls(request, response) : response;
+        return Feature.TRANSACTIONS.isSupportedBy(version) ? response : withoutTtls(request, response);
     }
 
     private static FaultStatus withoutNewerRules(FaultStatus fault, int version) {

@@ -61,12 +61,14 @@ class SessionEvictionSchedulerTest {
         node.send(putsWithIdempotencyKeys(3_000, true));
         node.crashAndRestart();
         assertThat(node.core().stateMachine(1).sessionCount()).isEqualTo(3_000);
+        assertThat(node.core().dataVersion()).isEqualTo(DataVersion.BASELINE);
 
         node.setPeerVersion(Feature.SESSION_EVICTION.version());
         node.send();
 
         assertThat(storedSessionBytes()).isBetween(LIMIT_BYTES / 2L, (long) LIMIT_BYTES);
         assertThat(node.lastEntryTexts(1)).containsExactly("evict sessions");
+        assertThat(node.core().dataVersion()).isEqualTo(Feature.SESSION_EVICTION.version());
     }
 
     @Test

@@ -148,6 +148,7 @@ final class DoctorChecks {
         checks.checkClockSkew(diagnosis);
         checks.checkCertificates();
         checks.checkVersions(view, builds);
+        checks.checkRollback();
         checks.checkInjectedFaults(diagnosis);
         checks.checkBackupAge();
         return checks.findings;
@@ -763,6 +764,13 @@ final class DoctorChecks {
                             "The nodes run " + build + ", and this command is " + local.build() + ".",
                             restart));
         }
+    }
+
+    private void checkRollback() {
+        Map<String, Integer> versions = new LinkedHashMap<>();
+        samples.forEach((name, sample) -> versions.put(name, sample.vitals().dataVersion()));
+        unchecked.forEach(name -> versions.put(name, 0));
+        RollbackCheck.run(versions).ifPresent(findings::add);
     }
 
     private void checkInjectedFaults(Diagnosis diagnosis) {

@@ -88,6 +88,10 @@ public record MigrationCommand(
         return bytes.length > 0 && bytes[0] >= FIRST_OPCODE && bytes[0] < FIRST_OPCODE + OPS.length;
     }
 
+    static Op decodeOp(byte[] bytes) {
+        return OPS[bytes[0] - FIRST_OPCODE];
+    }
+
     /** Returns a summary such as {@code freeze shard 3}, without decoding the chunk that may follow. */
     static String summarize(byte[] bytes) {
         try {
