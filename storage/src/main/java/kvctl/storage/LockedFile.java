@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * in the owner should open it. In case some code does, {@link #renew} takes a second lock on the same file.
  */
 final class LockedFile implements AutoCloseable {
-    /** The position of the lock. It is far beyond the content, because Windows lets nobody else read a locked range. */
+    /** The position of the lock. It is far beyond the content, because Windows blocks reads of a locked range. */
     private static final long LOCKED_BYTE = 1 << 30;
 
     /** The first of the two bytes between which the renewed lock alternates, because a JVM cannot lock a byte twice. */
@@ -74,7 +74,7 @@ final class LockedFile implements AutoCloseable {
         }
     }
 
-    /** Returns true if the file has been deleted or replaced, so that its lock no longer excludes anybody. */
+    /** Returns true if the file has been deleted or replaced, so that its lock no longer excludes other processes. */
     boolean isUnlinked() throws IOException {
         try {
             return !Objects.equals(fileKey, readFileKey(path));
