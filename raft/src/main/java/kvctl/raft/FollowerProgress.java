@@ -75,6 +75,9 @@ final class FollowerProgress {
     long snapshotIndex;
 
     private long chunkSentMs;
+
+    /** True until the follower has been sent all committed entries in its present mode. */
+    private boolean isCatchingUp = true;
     /** The heartbeat round in which the leader last sent this follower a probing AppendEntries or a snapshot chunk. */
     long requestRound;
 
@@ -120,6 +123,19 @@ final class FollowerProgress {
         return inflight.size() >= limits.maxInflightMessages() || inflightBytes >= limits.maxInflightBytes();
     }
 
+    /**
+     * Records and returns whether the follower has been sent the committed entries that it had missed. No client waits
+     * for those, so they are paced like a snapshot (HAZARDS A14).
+     */
+    boolean checkCaughtUp(long commitIndex) {
+        isCatchingUp &= nextIndex <= commitIndex;
+        return !isCatchingUp;
+    }
+
+    long inflightBytes() {
+        return inflightBytes;
+    }
+
     void onEntriesSent(long lastIndex, long bytes) {
         nextIndex = lastIndex + 1;
         inflight.add(new InflightAppend(lastIndex, bytes));
@@ -154,11 +170,12 @@ final class FollowerProgress {
     }
 
     /**
-     * Returns true if the follower is responsive and has either requested the next snapshot chunk or left the last one
-     * unacknowledged for an election timeout.
+     * Returns true if the follower is responsive and has either requested the next snapshot chunk or lost the last one.
+     * A chunk counts as lost only once a later heartbeat has been answered, because it may still be crossing a narrow link.
      */
     boolean isSnapshotChunkDue(long nowMs, RaftConfig config) {
-        return isResponsive(nowMs, config) && (!awaitingReply || nowMs - chunkSentMs >= config.electionTimeoutMinMs());
+        boolean isLost = ackedRound > requestRound && nowMs - chunkSentMs >= config.electionTimeoutMinMs();
+        return isResponsive(nowMs, config) && (!awaitingReply || isLost);
     }
 
     /**
@@ -192,6 +209,7 @@ final class FollowerProgress {
 
     private void resetToMode(ReplicationMode newMode) {
         mode = newMode;
+        isCatchingUp = true;
         awaitingReply = false;
         inflight.clear();
         inflightBytes = 0;

@@ -45,6 +45,7 @@ final class LeaderState {
      */
     private record ReadIndexRequest(int from, long token, long readIndex, long round) {}
 
+    private final int groupId;
     private final RaftConfig config;
     private final RaftLog log;
     private final long term;
@@ -105,7 +106,8 @@ final class LeaderState {
     private long transferDeadlineMs;
     private boolean timeoutNowSent;
 
-    LeaderState(RaftConfig config, RaftLog log, long commitIndex, long term, long nowMs) {
+    LeaderState(int groupId, RaftConfig config, RaftLog log, long commitIndex, long term, long nowMs) {
+        this.groupId = groupId;
         this.config = config;
         this.log = log;
         this.term = term;
@@ -320,14 +322,14 @@ final class LeaderState {
             long capacityBytes = outbox.capacityBytes(progress.nodeId);
             boolean sent = capacityBytes > 0
                     && switch (progress.mode) {
-                        case PROBE -> maybeSendLogProbe(progress, commitIndex, out);
-                        case REPLICATE -> sendPipelinedEntries(progress, commitIndex, capacityBytes, out);
+                        case PROBE -> maybeSendLogProbe(progress, commitIndex, outbox, out);
+                        case REPLICATE -> sendPipelinedEntries(progress, commitIndex, capacityBytes, outbox, out);
                         case SNAPSHOT -> false;
                     };
             if (progress.mode == FollowerProgress.ReplicationMode.SNAPSHOT
                     && capacityBytes > 0
                     && progress.isSnapshotChunkDue(nowMs, config)) {
-                progress.onSnapshotChunkSent(nowMs, round);
+
                 chunks.add(
                         new SnapshotChunkRequest(progress.nodeId, progress.transferId, progress.transferOffset, round));
             }
@@ -352,36 +354,55 @@ final class LeaderState {
      * probe repeats the last entry that is expected to match, because two diverged logs can have equal terms but
      * different entries (HAZARDS D20).
      */
-    private boolean maybeSendLogProbe(FollowerProgress progress, long commitIndex, List<OutgoingMessage> out) {
+    private boolean maybeSendLogProbe(
+            FollowerProgress progress, long commitIndex, Outbox outbox, List<OutgoingMessage> out) {
         if (maybeStartSnapshotTransfer(progress) || progress.awaitingReply) {
             return false;
         }
-        progress.markAwaitingReply(round);
         long lastMatch = Math.max(log.firstIndex(), progress.nextIndex - 1);
-        out.add(new OutgoingMessage(
-                progress.nodeId,
-                createAppendEntries(lastMatch, commitIndex, config.limits().maxMessageBytes())));
-        return true;
+        AppendEntries probe = nextEntries(progress, lastMatch, commitIndex, outbox);
+        if (probe != null) {
+            progress.markAwaitingReply(round);
+            out.add(new OutgoingMessage(progress.nodeId, probe));
+        }
+        return probe != null;
     }
 
     private boolean sendPipelinedEntries(
-            FollowerProgress progress, long commitIndex, long capacityBytes, List<OutgoingMessage> out) {
+            FollowerProgress progress, long commitIndex, long capacityBytes, Outbox outbox, List<OutgoingMessage> out) {
         long sentBytes = 0;
+        progress.checkCaughtUp(commitIndex);
         while (sentBytes < capacityBytes
                 && progress.nextIndex <= log.lastIndex()
                 && !maybeStartSnapshotTransfer(progress)
                 && !progress.isInflightWindowFull(config.limits())) {
-            AppendEntries append = createAppendEntries(
-                    progress.nextIndex, commitIndex, config.limits().maxMessageBytes());
-            long bytes = 0;
-            for (Entry entry : append.entries()) {
-                bytes += entry.sizeBytes();
+            AppendEntries append = nextEntries(progress, progress.nextIndex, commitIndex, outbox);
+            if (append == null) {
+                break;
             }
+            long bytes = append.payloadBytes();
             progress.onEntriesSent(append.prevLogIndex() + append.entries().size(), bytes);
             out.add(new OutgoingMessage(progress.nodeId, append));
             sentBytes += bytes;
         }
         return sentBytes > 0;
+    }
+
+    /** Returns a message with the entries from an index on, or null if a follower that is catching up must wait. */
+    private @Nullable AppendEntries nextEntries(
+            FollowerProgress progress, long index, long commitIndex, Outbox outbox) {
+        int maxBytes = config.limits().maxMessageBytes();
+        if (progress.checkCaughtUp(commitIndex)) {
+            return createAppendEntries(index, commitIndex, maxBytes);
+        }
+        int pieceBytes = outbox.pieceBytes(progress.nodeId, maxBytes, maxBytes);
+        boolean isLinkFull = pieceBytes < maxBytes && progress.inflightBytes() > pieceBytes;
+        if (isLinkFull || !outbox.tryStartPiece(groupId, progress.nodeId)) {
+            return null;
+        }
+        AppendEntries piece = createAppendEntries(index, commitIndex, pieceBytes);
+        outbox.chargePiece(progress.nodeId, piece.payloadBytes());
+        return piece;
     }
 
     /**
@@ -467,7 +488,10 @@ final class LeaderState {
     }
 
     private void handleAppendSuccess(FollowerProgress progress, AppendEntriesReply reply) {
-        progress.matchedRound = Math.max(progress.matchedRound, reply.round());
+        if (reply.matchIndex() >= progress.matchIndex) {
+            // A heartbeat without a position succeeds even on a follower that has lost its log.
+            progress.matchedRound = Math.max(progress.matchedRound, reply.round());
+        }
         long index = Math.min(reply.matchIndex(), log.lastIndex());
         boolean caughtUp = switch (progress.mode) {
             case PROBE -> index >= progress.nextIndex - 1;

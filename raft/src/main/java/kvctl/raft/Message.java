@@ -14,6 +14,17 @@ public sealed interface Message {
      */
     long term();
 
+    /** Returns the size of the log entries or the snapshot chunk in this message. */
+    default long payloadBytes() {
+        long bytes = this instanceof InstallSnapshot chunk ? chunk.data().length : 0;
+        if (this instanceof AppendEntries append) {
+            for (Entry entry : append.entries()) {
+                bytes += entry.sizeBytes();
+            }
+        }
+        return bytes;
+    }
+
     /**
      * Asks whether the receiver would vote for the sender in {@code term}, without changing any node's term or vote
      * (thesis §9.6).

@@ -327,11 +327,7 @@ public final class MultiRaft {
             replica.reads.processPendingFollowerReads(replica.ready, nowMs);
             send(replica, replica.ready.beforeSave());
             for (Ready.SnapshotChunkRequest request : replica.ready.chunks()) {
-                Message chunk =
-                        mayReadSnapshot(replica, request.to()) ? replica.nextSnapshotMessage(request, nowMs) : null;
-                if (chunk != null) {
-                    outbox.send(replica.groupId, request.to(), chunk);
-                }
+                sendSnapshotChunk(replica, request, nowMs);
             }
             if (replica.ready.save() != null) {
                 saves.add(replica.ready.save());
@@ -451,6 +447,18 @@ public final class MultiRaft {
             if (store.isTransactionFull()) {
                 nextGroupToApply = replica.groupId + 1;
                 return;
+            }
+        }
+    }
+
+    private void sendSnapshotChunk(Replica replica, Ready.SnapshotChunkRequest request, long nowMs) {
+        int to = request.to();
+        if (outbox.tryStartPiece(replica.groupId, to)) {
+            replica.raft.leaderState().progressOf(to).onSnapshotChunkSent(nowMs, request.round());
+            Message chunk = mayReadSnapshot(replica, to) ? replica.nextSnapshotMessage(request, outbox) : null;
+            if (chunk != null) {
+                outbox.chargePiece(to, chunk.payloadBytes());
+                outbox.send(replica.groupId, to, chunk);
             }
         }
     }

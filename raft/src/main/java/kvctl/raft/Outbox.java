@@ -15,6 +15,22 @@ public interface Outbox {
         return Long.MAX_VALUE;
     }
 
+    /**
+     * Returns the size of the next piece of a copy, which is a snapshot or the committed entries that a follower has
+     * missed. The size is below {@code usualBytes} on a narrow link, and up to {@code maxBytes} on a long one.
+     */
+    default int pieceBytes(int to, int usualBytes, int maxBytes) {
+        return usualBytes;
+    }
+
+    /** Returns whether it is this group's turn to send a piece. Otherwise the caller asks again in the next iteration. */
+    default boolean tryStartPiece(int groupId, int to) {
+        return true;
+    }
+
+    /** Accounts for a piece that is about to be sent. */
+    default void chargePiece(int to, long bytes) {}
+
     /** Returns false if a node is known to be full or slow, so that a leader must not hold writes back for it. */
     default boolean isWorthWaitingFor(int nodeId) {
         return true;

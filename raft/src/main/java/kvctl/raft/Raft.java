@@ -126,35 +126,15 @@ final class Raft {
 
     // --- inputs ---
 
+    /** Applies the rule for terms (Figure 2, rules for all servers), and then handles the message. */
     void receive(int from, Message message, long nowMs) {
-        if (message instanceof PreVote preVote) {
-            handlePreVote(from, preVote, nowMs);
+        if (wouldDisruptLeader(from, message, nowMs)) {
             return;
         }
-        if (message instanceof RequestVote request && !request.transfer() && hasLiveLeader(nowMs)) {
-            // Do not depose a live leader, and do not adopt the candidate's term either (thesis §4.2.3, HAZARDS R10).
-            return;
-        }
-        boolean isVoteReply = message instanceof PreVoteReply || message instanceof RequestVoteReply;
-        boolean isLateReply = isVoteReply
-                ? votes == null
-                : role != Role.LEADER && message instanceof AppendEntriesReply late && !late.countsInQuorum();
-        if (isLateReply && hasLiveLeader(nowMs)) {
-            // The term of a recovering replica would depose the leader, and bypass the backoff below (HAZARDS R22).
-            return;
-        }
-        if (role == Role.LEADER
-                && message instanceof AppendEntriesReply reply
-                && recoveryBackoff.shouldDrop(from, reply, currentTerm, nowMs)) {
-            return;
-        }
-        boolean isSendersTerm = !(message instanceof PreVoteReply reply && reply.voteGranted());
-        if (message.term() > currentTerm && isSendersTerm) {
-            boolean isRejectedCandidate = votes != null && isVoteReply;
+        if (message.term() > currentTerm && !hasProposedTerm(message)) {
+            boolean wasCampaigning = votes != null;
             becomeFollower(message.term(), nowMs);
-            if (isRejectedCandidate && ++interruptedCampaigns > 1 && canCampaign()) {
-                // By the next timeout, a faulty replica could have raised its term again (HAZARDS R23).
-                startPreVote(nowMs);
+            if (wasCampaigning && resumeInterruptedCampaign(message, nowMs)) {
                 return;
             }
         }
@@ -166,6 +146,8 @@ final class Raft {
             handleRequestVote(from, request, nowMs);
         } else if (message instanceof RequestVoteReply reply) {
             handleRequestVoteReply(from, reply, nowMs);
+        } else if (message instanceof PreVote preVote) {
+            handlePreVote(from, preVote, nowMs);
         } else if (message instanceof PreVoteReply reply) {
             handlePreVoteReply(from, reply, nowMs);
         } else if (message instanceof InstallSnapshotReply reply) {
@@ -338,6 +320,47 @@ final class Raft {
         return role == Role.LEADER || nowMs < refuseVotesUntilMs;
     }
 
+    // --- exceptions to the rule for terms ---
+    // They improve availability, and can be skipped on a first reading. None is necessary for the safety properties of
+    // Figure 3, because Raft tolerates the loss of any message, and an election at any time.
+
+    /** Returns whether a message has the term of an election that may never start, and not its sender's term. */
+    private static boolean hasProposedTerm(Message message) {
+        return message instanceof PreVote || message instanceof PreVoteReply reply && reply.voteGranted();
+    }
+
+    /** Returns whether a message is dropped, because its term could depose a leader that works. */
+    private boolean wouldDisruptLeader(int from, Message message, long nowMs) {
+        if (message instanceof RequestVote request) {
+            // Lease reads rely on this refusal too (thesis §4.2.3, HAZARDS R10, C6).
+            return !request.transfer() && hasLiveLeader(nowMs);
+        }
+        if (role == Role.LEADER && message instanceof AppendEntriesReply reply) {
+            return recoveryBackoff.shouldDrop(from, reply, currentTerm, nowMs);
+        }
+        // The term of a recovering replica would otherwise bypass that backoff (HAZARDS R22).
+        boolean isLateReply = isVoteReply(message)
+                ? votes == null
+                : message instanceof AppendEntriesReply late && !late.countsInQuorum();
+        return isLateReply && hasLiveLeader(nowMs);
+    }
+
+    /**
+     * Starts another campaign at once if replies with higher terms keep ending them, and returns whether it did. By the
+     * next timeout, a faulty replica could have raised its term again (HAZARDS R23).
+     */
+    private boolean resumeInterruptedCampaign(Message message, long nowMs) {
+        if (isVoteReply(message) && ++interruptedCampaigns > 1 && canCampaign()) {
+            startPreVote(nowMs);
+            return true;
+        }
+        return false;
+    }
+
+    private static boolean isVoteReply(Message message) {
+        return message instanceof PreVoteReply || message instanceof RequestVoteReply;
+    }
+
     // --- role transitions ---
 
     private void becomeFollower(long term, long nowMs) {
@@ -368,7 +391,7 @@ final class Raft {
         leaderId = config.nodeId();
         interruptedCampaigns = 0;
         votes = null;
-        leaderState = new LeaderState(config, log, commitIndex, currentTerm, nowMs);
+        leaderState = new LeaderState(groupId, config, log, commitIndex, currentTerm, nowMs);
         Entry noop = Entry.noop(log.lastIndex() + 1, currentTerm);
         log.append(noop);
         leaderState.onEntryAppended(noop);

@@ -49,8 +49,8 @@ public record RaftConfig(
      * @param snapshotEntries the number of applied entries above which the log is compacted
      * @param snapshotBytes the log size above which the log is compacted (HAZARDS S12)
      * @param retainedEntries the number of applied entries that compaction retains for slightly lagging followers
-     * @param chunkBytes the initial and minimum size of the snapshot chunk in one message
-     * @param maxChunkBytes the size up to which snapshot chunks grow if the round trip is long; see {@link ChunkSizer}
+     * @param chunkBytes the usual size of the snapshot chunk in one message
+     * @param maxChunkBytes the size up to which snapshot chunks grow if the round trip is long; see {@link Outbox#pieceBytes}
      */
     public record Limits(
             int maxMessageBytes,

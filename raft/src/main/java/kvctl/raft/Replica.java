@@ -349,9 +349,9 @@ final class Replica {
         private final long transferId;
         private final StateMachine.SnapshotSource source;
         private final CRC32C digest = new CRC32C();
-        private final ChunkSizer sizer;
+
         private long offset;
-        private long chunkSentMs;
+
         private byte[] chunk = new byte[0];
         private byte @Nullable [] nextChunk;
         private int retries;
@@ -363,35 +363,32 @@ final class Replica {
         /** The follower's match index when it was last sent entries that were retained for it during log compaction. */
         private long matchIndex;
 
-        OutgoingSnapshot(long transferId, StateMachine.SnapshotSource source, RaftConfig.Limits limits) {
+        OutgoingSnapshot(long transferId, StateMachine.SnapshotSource source, int chunkBytes) {
             this.transferId = transferId;
             this.source = source;
             this.lastRetainedIndex = source.lastIncludedIndex();
-            this.sizer = new ChunkSizer(limits.chunkBytes(), limits.maxChunkBytes());
-            this.nextChunk = source.read(sizer.chunkBytes());
+
+            this.nextChunk = source.read(chunkBytes);
         }
 
         /**
          * Advances to the snapshot chunk that starts at {@code targetOffset}. Returns false if that chunk can no longer
          * be read.
          */
-        boolean seekToChunk(long targetOffset, long nowMs) {
+        boolean seekToChunk(long targetOffset, int chunkBytes) {
             if (nextChunk == null) {
                 return false;
             }
             if (targetOffset == offset + chunk.length && (chunk.length == 0 || nextChunk.length > 0)) {
-                if (chunk.length > 0 && retries == 0) {
-                    sizer.onAcknowledged(chunk.length, nowMs - chunkSentMs);
-                }
+
                 retries = 0;
-                chunkSentMs = nowMs;
+
                 offset = targetOffset;
                 chunk = nextChunk;
                 digest.update(chunk, 0, chunk.length);
-                nextChunk = source.read(sizer.chunkBytes());
+                nextChunk = source.read(chunkBytes);
             } else {
                 retries++;
-                sizer.onRetransmitted();
             }
             return targetOffset == offset && nextChunk != null;
         }
@@ -472,21 +469,23 @@ final class Replica {
      * already installed the snapshot. Returns null if the transfer must restart.
      */
     @Nullable
-    Message nextSnapshotMessage(Ready.SnapshotChunkRequest request, long nowMs) {
+    Message nextSnapshotMessage(Ready.SnapshotChunkRequest request, Outbox outbox) {
+        int chunkBytes = outbox.pieceBytes(
+                request.to(), config.limits().chunkBytes(), config.limits().maxChunkBytes());
         OutgoingSnapshot transfer = outgoingSnapshots.get(request.to());
         if (transfer == null || transfer.transferId != request.transferId()) {
             if (transfer != null) {
-                Message catchUp = createCatchUpAppendEntries(transfer, request);
+                Message catchUp = createCatchUpAppendEntries(transfer, request, outbox);
                 if (catchUp != null) {
                     return catchUp;
                 }
                 transfer.close();
             }
-            transfer = new OutgoingSnapshot(request.transferId(), machine.openSnapshot(), config.limits());
+            transfer = new OutgoingSnapshot(request.transferId(), machine.openSnapshot(), chunkBytes);
             outgoingSnapshots.put(request.to(), transfer);
             raft.leaderState().progressOf(request.to()).snapshotIndex = transfer.source.lastIncludedIndex();
         }
-        if (!transfer.seekToChunk(request.offset(), nowMs)) {
+        if (!transfer.seekToChunk(request.offset(), chunkBytes)) {
             closeOutgoingSnapshot(request.to());
             raft.leaderState().restartSnapshotTransfer(request.to(), request.transferId());
             return null;
@@ -509,7 +508,7 @@ final class Replica {
      * snapshot and the leader's compacted log, or null if they are not available.
      */
     private @Nullable Message createCatchUpAppendEntries(
-            OutgoingSnapshot transfer, Ready.SnapshotChunkRequest request) {
+            OutgoingSnapshot transfer, Ready.SnapshotChunkRequest request, Outbox outbox) {
         FollowerProgress follower = raft.leaderState().progressOf(request.to());
         long last = follower.matchIndex;
         long included = transfer.source.lastIncludedIndex();
@@ -518,9 +517,10 @@ final class Replica {
         }
         // Send no more entries than the follower applies in one event-loop iteration, or unapplied entries would
         // accumulate in its log (HAZARDS A1).
-        long maxBytes =
+        int maxBytes = (int)
                 Math.min(config.limits().maxMessageBytes(), config.limits().maxApplyBytes());
-        List<Entry> entries = transfer.source.readRetainedEntries(last + 1, maxBytes);
+        List<Entry> entries =
+                transfer.source.readRetainedEntries(last + 1, outbox.pieceBytes(request.to(), maxBytes, maxBytes));
         if (entries.isEmpty()) {
             return null; // The snapshot was open for too long and has expired.
         }

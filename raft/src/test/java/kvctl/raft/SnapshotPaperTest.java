@@ -251,6 +251,25 @@ class SnapshotPaperTest {
         assertThat(next.entries()).hasSizeBetween(1, 2);
     }
 
+    @Test
+    void S7_followerThatLosesItsSnapshotGetsAnotherAlthoughItAnswersHeartbeats() {
+        RaftHarness harness = startLeaderWithCompactedLog(TINY_LIMITS);
+        InstallSnapshot first = lastSentChunk(harness);
+        for (int i = 21; i <= 40; i++) {
+            harness.propose("x");
+            harness.receiveFollowerAck(2, i);
+        }
+        harness.receiveFollowerAck(3, first.lastIncludedIndex());
+        long round = messagesOfType(AppendEntries.class, harness.advanceTime(RaftHarness.HEARTBEAT_MS))
+                .get(0)
+                .round();
+
+        harness.receive(3, new Message.AppendEntriesReply(1, true, 0, 0, 0, round, false, 0));
+        harness.receive(3, new Message.AppendEntriesReply(1, false, 0, 0, 0, round, false, 0));
+
+        assertThat(lastSentChunk(harness).lastIncludedIndex()).isGreaterThan(first.lastIncludedIndex());
+    }
+
     /**
      * The follower has installed the snapshot and answers heartbeats, but its disk is full. Retaining entries for it
      * must not fill the leader's disk as well.

@@ -47,6 +47,18 @@ public sealed interface ControlMessage {
             implements ControlMessage {}
 
     /**
+     * Precedes a {@link ShardChunkRequest}, and describes the links over which the target group replicates a chunk.
+     *
+     * @param maxBytes the largest chunk that occupies those links only briefly
+     */
+    record ShardChunkLimit(int toGroupId, int maxBytes, int roundTripMs) implements ControlMessage {
+        @Override
+        public int minVersion() {
+            return Feature.CHUNK_LIMITS.version();
+        }
+    }
+
+    /**
      * Delivers a chunk of a migrating shard in response to a {@link ShardChunkRequest}.
      *
      * @param leaderId the leader of the source group, to which the next request should go, or 0 if it is unknown

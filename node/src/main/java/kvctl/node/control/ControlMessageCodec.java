@@ -24,6 +24,7 @@ public final class ControlMessageCodec {
     private static final int PLACED = 9;
     private static final int LOST = 10;
     private static final int CANCELLED = 21; // PlacementMessageCodec has 11 to 20.
+    private static final int CHUNK_LIMIT = 22;
 
     private ControlMessageCodec() {}
 
@@ -52,6 +53,11 @@ public final class ControlMessageCodec {
             if (piece.chunk() != null) {
                 piece.chunk().write(out);
             }
+        } else if (message instanceof ControlMessage.ShardChunkLimit limit) {
+            out.u8(CHUNK_LIMIT);
+            out.varint(limit.toGroupId());
+            out.varint(limit.maxBytes());
+            out.varint(limit.roundTripMs());
         } else if (message instanceof ControlMessage.ShardMigrationReport arrived) {
             out.u8(ARRIVED);
             out.varint(arrived.shardId());
@@ -125,6 +131,11 @@ public final class ControlMessageCodec {
             case ARRIVED -> new ControlMessage.ShardMigrationReport(readShardId(in), in.varint(), readId(in));
             case CANCELLED ->
                 new ControlMessage.ShardCancellationReport(readShardId(in), in.varint(), readId(in), readId(in));
+            case CHUNK_LIMIT ->
+                new ControlMessage.ShardChunkLimit(
+                        PlacementMessageCodec.readInt(in),
+                        PlacementMessageCodec.readInt(in),
+                        PlacementMessageCodec.readInt(in));
             case PROBE -> new ControlMessage.LinkProbe(in.varint());
             case ROOM_LEFT ->
                 new ControlMessage.FreeSpaceReport(

@@ -238,7 +238,7 @@ final class PlacementMessageCodec {
         return ids;
     }
 
-    private static int readInt(BytesReader in) throws ProtocolException {
+    static int readInt(BytesReader in) throws ProtocolException {
         return in.varint(Integer.MAX_VALUE);
     }
 }

@@ -8,6 +8,7 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator.SplittableGenerator;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.control.ControlMessageSender;
+import kvctl.node.control.CopyPacer;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.control.ShardMapCache;
 import kvctl.node.controller.Controller;
@@ -22,6 +23,7 @@ import kvctl.node.migration.MigrationLimits;
 import kvctl.node.migration.ShardMigrator;
 import kvctl.node.placement.NodeLoad;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Feature;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Response;
@@ -49,6 +51,7 @@ public final class NodeCore {
     private final DataVersion dataVersion;
     private final VersionRecordingStore raftStore;
     private final MultiRaft raft;
+    private final CopyPacer pacer;
     private final ReplicaManager replicaManager;
     private final ShardMapCache mapCache;
     private final DiskSpaceTracker watermarks;
@@ -174,13 +177,14 @@ public final class NodeCore {
         this.maxEntryDelayMs = self.settings().electionMs() / 3;
         this.dataVersion = new DataVersion(storage.nodeMetadata());
         this.raftStore = new VersionRecordingStore(storage, dataVersion);
+        this.pacer = new CopyPacer(
+                transport, id -> !transport.isOutdated(id, Feature.PLACEMENT_DETAILS.version(), false), load::markBusy);
         this.raft = new MultiRaft(
                 nodeId, raftStore, new RaftOutbox(), dependencies.limits().fullLogBytes());
         this.replicaManager = new ReplicaManager(topology, self, raft, watermarks, dependencies);
         this.mapCache = new ShardMapCache(nodeId, topology, storage.nodeMetadata(), dependencies.transport(), nowMs);
         dataVersion.raiseTo(mapCache.desiredMembership().minVersion());
-        this.migrator = new ShardMigrator(
-                nodeId, migrationLimits, raft, replicaManager, mapCache::shardMap, dependencies.transport());
+        this.migrator = new ShardMigrator(nodeId, migrationLimits, raft, replicaManager, mapCache::shardMap, pacer);
         this.membership = new MembershipReconciler(
                 raft,
                 nodeId,
@@ -217,7 +221,31 @@ public final class NodeCore {
         public void send(int groupId, int to, Message message) {
             if (watermarks.shouldSendRaftMessage(to, message)) {
                 messageObserver.send(groupId, to, message);
-                transport.send(groupId, to, message);
+                if (pacer.isCopyingTo(to)) {
+                    pacer.sendAndMeasure(to, message.payloadBytes(), () -> transport.send(groupId, to, message));
+                } else {
+                    transport.send(groupId, to, message);
+                }
+            }
+        }
+
+        @Override
+        public int pieceBytes(int to, int usualBytes, int maxBytes) {
+            return Math.min(
+                    pacer.maxPieceBytes(to, 1),
+                    CopyPacer.bytesForDistance(pacer.roundTripMs(to), usualBytes, maxBytes));
+        }
+
+        @Override
+        public boolean tryStartPiece(int groupId, int to) {
+            return pacer.tryStartPiece(List.of(groupId, to), to);
+        }
+
+        @Override
+        public void chargePiece(int to, long bytes) {
+            // A piece for a full node is dropped, and must not hold up the other copies.
+            if (watermarks.freeSpaceLevelOf(to) != DiskSpaceTracker.Level.NONE) {
+                pacer.chargePiece(to, bytes);
             }
         }
 
@@ -299,6 +327,7 @@ public final class NodeCore {
 
     /** Processes a control message from another node. */
     public void receive(int from, ControlMessage message, long nowMs) {
+        pacer.setNowMs(nowMs);
         if (message instanceof ControlMessage.ShardMapRequest mapRequest) {
             mapCache.handleMapRequest(from, mapRequest);
         } else if (message instanceof ControlMessage.ShardMapUpdate update) {
@@ -308,6 +337,10 @@ public final class NodeCore {
         } else if (message instanceof ControlMessage.MembershipChangeReport
                 || message instanceof ControlMessage.DiskLossReport) {
             membership.handleMessage(from, message, nowMs);
+        } else if (message instanceof ControlMessage.Ping ping
+                && ping.isReply()
+                && ping.round() == CopyPacer.PING_ROUND) {
+            pacer.onPingReply(from, ping);
         } else if (message instanceof ControlMessage.OfPlacement placementMessage) {
             placement.handleMessage(from, placementMessage, nowMs);
         } else {
@@ -340,6 +373,7 @@ public final class NodeCore {
         router.keyVersionFloorEnforcer().proposeVersionRaiseWhereNeeded();
         placement.tick(mapCache.shardMap(), nowMs);
         challenger.tick(nowMs);
+        pacer.tick(nowMs);
         raft.tickAndCollectSaves(nowMs);
     }
 
@@ -394,6 +428,7 @@ public final class NodeCore {
     public void finishIteration(long nowMs) {
         router.setNowMs(nowMs);
         raftStore.recordLoadedTables(replicaManager);
+        pacer.setNowMs(nowMs);
         raft.finishIteration(nowMs);
         if (!replicaManager.isNodeAdmitted() && tryBootstrapCluster()) {
             reconcileWithShardMap(nowMs);
@@ -467,8 +502,9 @@ public final class NodeCore {
 
     /** Returns the time at which the next event-loop iteration must run if no input arrives. It may be in the past. */
     public long nextDeadlineMs() {
-        long migrationMs = Math.min(migrator.nextDeadlineMs(), membership.nextDeadlineMs());
-        return Math.min(nextLowPrecisionTimerMs(), Math.min(migrationMs, router.nextDeadlineMs()));
+        long copyMs =
+                Math.min(pacer.nextDeadlineMs(), Math.min(migrator.nextDeadlineMs(), membership.nextDeadlineMs()));
+        return Math.min(nextLowPrecisionTimerMs(), Math.min(copyMs, router.nextDeadlineMs()));
     }
 
     /**

@@ -19,9 +19,9 @@ import org.jspecify.annotations.Nullable;
 final class PutBatcher {
     /**
      * The limit on the puts in one entry, together with the rows that they read. Beyond this size, the cost of an entry
-     * is negligible.
+     * is negligible. An entry is never split, and this size crosses a link of 1 Mbit/s well within an election timeout.
      */
-    static final int MAX_BATCH_BYTES = 64 << 10;
+    static final int MAX_BATCH_BYTES = 32 << 10;
 
     private final MultiRaft raft;
     private final BooleanSupplier doAllNodesSupportBatches;

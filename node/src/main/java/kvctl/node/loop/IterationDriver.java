@@ -101,10 +101,9 @@ public final class IterationDriver {
     private boolean isSaving;
     private long saveStartMs;
 
-    // The real times at which the current iteration began and the previous one ended, and the size of the input.
+    // The real times at which the current iteration began and the previous one ended.
     private long beginMs;
     private long lastEndMs;
-    private long inputBytes;
 
     private long announceAtMs = Long.MAX_VALUE;
     private long lastStatePollMs = Long.MIN_VALUE / 2;
@@ -185,9 +184,8 @@ public final class IterationDriver {
         environment.flushResponses();
         long realMs = environment.realTimeMs();
         long lateMs = Math.max(0, beginMs - lastEndMs - sleepMs);
-        core.load().recordIteration(realMs - lastEndMs, realMs - beginMs - syncMs, lateMs, inputBytes);
+        core.load().recordIteration(realMs - lastEndMs, realMs - beginMs - syncMs, lateMs);
         lastEndMs = realMs;
-        inputBytes = 0;
         runPeriodicTasks(realMs, nowMs);
     }
 
@@ -206,7 +204,6 @@ public final class IterationDriver {
     }
 
     private void handleMessage(InboundMessage inbound, long nowMs) {
-        inputBytes += inbound.bytes();
         if (inbound.controlMessage() == null) {
             environment.onRaftMessage(inbound.message());
             core.receive(inbound.groupId(), inbound.from(), inbound.message(), nowMs);
@@ -218,7 +215,6 @@ public final class IterationDriver {
     }
 
     private void handleRequest(PendingRequest pending, long realMs, long nowMs) {
-        inputBytes += pending.bytes();
         if (!environment.interceptRequest(pending, realMs, nowMs)) {
             core.handleRequest(pending, realMs, nowMs);
         }

@@ -4,7 +4,7 @@ package kvctl.node.migration;
  * The tuning parameters of shard migration: concurrency, chunk size and when to freeze a shard.
  *
  * @param maxConcurrentShards the maximum number of shards that one group receives from one other group at a time
- * @param chunkBytes the initial and minimum size of the rows in one chunk. It is small because applying a chunk blocks
+ * @param chunkBytes the usual size of the rows in one chunk. It is small because applying a chunk blocks
  *     the event loop that all groups of a node share.
  * @param maxChunkBytes the size up to which chunks grow if the round trip is long. It is below the size of the largest
  *     row, so it adds nothing to the memory that a node must be able to spend on a chunk.

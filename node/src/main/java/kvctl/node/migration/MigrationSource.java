@@ -8,6 +8,7 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.control.ControlMessageSender;
+import kvctl.node.control.CopyPacer;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardClocks;
 import kvctl.node.kv.ShardState;
@@ -33,8 +34,13 @@ final class MigrationSource {
     private final ControlMessageSender sender;
     private final MigrationProposalTracker proposals;
     private final MigrationPhaseGate gate;
-    private final MigrationChunkSizer chunkSizer;
+    private final CopyPacer pacer;
+    private final Map<Integer, ControlMessage.ShardChunkLimit> limitByTargetGroup = new TreeMap<>();
+    private final Map<StepId, DeferredPull> deferredPulls = new TreeMap<>();
     private final Map<StepId, CatchUpProgress> progress = new TreeMap<>();
+
+    /** A request whose response waits for its turn on the link. */
+    private record DeferredPull(int from, ControlMessage.ShardChunkRequest pull) {}
 
     /** Tracks, on the source group's leader, how quickly a shard's backlog of uncopied changes shrinks. */
     private static final class CatchUpProgress {
@@ -59,12 +65,14 @@ final class MigrationSource {
          * enough to freeze the shard anyway. The size limit keeps doubling while the backlog does not shrink, so every
          * migration eventually finishes.
          */
-        boolean recordChunkAndCheckStalled(int changesLeft, MigrationLimits limits) {
+        boolean recordChunkAndCheckStalled(int changesLeft, int chunkBytes, MigrationLimits limits) {
             if (++chunksInWindow < limits.stallWindowChunks()) {
                 return false;
             }
             stalledWindows += changesLeft >= previousBacklog ? 1 : 0;
             long bound = (long) limits.maxStalledChanges() << Math.min(stalledWindows, 20);
+            // On a narrow link, chunks are smaller and the same backlog would keep the shard frozen for longer.
+            bound = bound * Math.min(chunkBytes, limits.chunkBytes()) / limits.chunkBytes();
             boolean stalled = changesLeft >= previousBacklog / 2 && changesLeft <= bound;
             chunksInWindow = 0;
             previousBacklog = changesLeft;
@@ -77,16 +85,16 @@ final class MigrationSource {
             MultiRaft raft,
             SortedMap<Integer, KvStateMachine> machines,
             Supplier<ShardMap> map,
-            ControlMessageSender sender,
+            CopyPacer pacer,
             MigrationProposalTracker proposals) {
         this.nodeId = nodeId;
         this.raft = raft;
         this.machines = machines;
         this.map = map;
-        this.sender = sender;
+        this.sender = pacer.sender();
         this.proposals = proposals;
         this.gate = new MigrationPhaseGate(map, proposals);
-        this.chunkSizer = new MigrationChunkSizer(proposals.migrationLimits());
+        this.pacer = pacer;
     }
 
     private boolean isLeaderOf(int groupId) {
@@ -98,9 +106,15 @@ final class MigrationSource {
      *
      * @param from the node that sent the request: either the requester, or a member of the source group that forwarded
      *     it to its leader
-     * @return the response if the requester is this node, or null if the response was sent over the network
+     * @return the response if the requester is this node, or null if the response goes over the network
      */
     ControlMessage.@Nullable ShardChunkResponse handlePull(int from, ControlMessage.ShardChunkRequest pull) {
+        StepId step = new StepId(pull.fromGroupId(), pull.shardId(), pull.number());
+        if (pull.askerId() != nodeId && !pacer.tryStartPiece(step, pull.askerId())) {
+            deferredPulls.put(step, new DeferredPull(from, pull));
+            return null;
+        }
+        deferredPulls.remove(step);
         KvStateMachine machine = machines.get(pull.fromGroupId());
         ShardChunk chunk = null;
         boolean frozen = false;
@@ -108,11 +122,7 @@ final class MigrationSource {
         if (machine != null) {
             ShardState state = machine.shardState(pull.shardId());
             frozen = state.status() == ShardState.Status.FROZEN && state.configNumber() == pull.number();
-            chunk = machine.readMigrationChunk(
-                    pull.shardId(), pull.number(), pull.cursor(), chunkSizer.chooseChunkBytes(pull, proposals.nowMs()));
-            if (chunk != null && !chunkMakesNoProgress(chunk)) {
-                chunkSizer.onChunkSent(pull, chunk, proposals.nowMs());
-            }
+            chunk = machine.readMigrationChunk(pull.shardId(), pull.number(), pull.cursor(), chooseChunkBytes(pull));
             if (leaderId == nodeId) {
                 proposeNextStep(pull, state, chunk);
             } else if (leaderId != 0 && leaderId != from && from == pull.askerId() && !frozen) {
@@ -124,8 +134,34 @@ final class MigrationSource {
         if (pull.askerId() == nodeId) {
             return response;
         }
-        sender.send(pull.askerId(), response);
+        int bytes = chunk == null ? 0 : chunk.rows().length;
+        pacer.chargePiece(pull.askerId(), bytes);
+        pacer.sendAndMeasure(pull.askerId(), bytes, () -> sender.send(pull.askerId(), response));
         return null;
+    }
+
+    void retryDeferredPulls() {
+        List.copyOf(deferredPulls.values()).forEach(deferred -> handlePull(deferred.from, deferred.pull));
+    }
+
+    void setChunkLimit(ControlMessage.ShardChunkLimit limit) {
+        limitByTargetGroup.put(limit.toGroupId(), limit);
+    }
+
+    /** Returns a size that suits the link to the requester, the links within its group, and the throttle. */
+    private int chooseChunkBytes(ControlMessage.ShardChunkRequest pull) {
+        ControlMessage.ShardChunkLimit limit = limitByTargetGroup.get(pull.toGroupId());
+        int linkBytes = limit == null ? Integer.MAX_VALUE : limit.maxBytes();
+        long roundTripMs = limit == null ? 0 : limit.roundTripMs();
+        if (pull.askerId() != nodeId) {
+            linkBytes = Math.min(linkBytes, pacer.maxPieceBytes(pull.askerId(), 1));
+            roundTripMs += pacer.roundTripMs(pull.askerId());
+        }
+        MigrationLimits limits = proposals.migrationLimits();
+        long bytesPerS = map.get().steering().bytesPerS();
+        long maxBytes =
+                Math.min(limits.maxChunkBytes(), bytesPerS > 0 ? bytesPerS / 1000 * roundTripMs : Long.MAX_VALUE);
+        return Math.min(linkBytes, CopyPacer.bytesForDistance(roundTripMs, limits.chunkBytes(), maxBytes));
     }
 
     /**
@@ -191,7 +227,7 @@ final class MigrationSource {
         }
         MigrationLimits limits = proposals.migrationLimits();
         CatchUpProgress catchUp = progress.computeIfAbsent(step, s -> new CatchUpProgress());
-        boolean stalled = catchUp.recordChunkAndCheckStalled(chunk.changesLeft(), limits);
+        boolean stalled = catchUp.recordChunkAndCheckStalled(chunk.changesLeft(), chooseChunkBytes(pull), limits);
         boolean shrinking = catchUp.recordChunkAndCheckShrinking(chunk.rows().length, limits);
         return chunk.changesLeft() <= limits.freezeAtChanges() && !shrinking || stalled;
     }
@@ -230,7 +266,9 @@ final class MigrationSource {
     /** Discards the state of finished migrations and of groups that this node no longer leads. */
     void discardObsoleteState(ShardMap current) {
         gate.discardObsoleteState(current);
-        chunkSizer.discardObsoleteState(current);
+        if (current.moves() == 0) {
+            limitByTargetGroup.clear();
+        }
         progress.keySet().removeIf(step -> step.configNumber() != current.number() || !isLeaderOf(step.groupId()));
     }
 }

@@ -1,11 +1,12 @@
 package kvctl.node.migration;
 
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.ControlMessageSender;
+import kvctl.node.control.CopyPacer;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
@@ -25,6 +26,10 @@ import org.jspecify.annotations.Nullable;
 final class MigrationTarget {
     private static final long RESPONSE_TIMEOUT_MS = 300;
     private static final long POLL_INTERVAL_MS = 5;
+
+    /** A response that arrives more slowly than this is late because of its sender, and not because of its size. */
+    private static final int MIN_BYTES_PER_MS = 20;
+
     private static final long HELD_POLL_INTERVAL_MS = 50;
 
     /** How often a transfer from a follower tries the leader again. A slow leader is replaced, but a slow follower is not. */
@@ -41,9 +46,14 @@ final class MigrationTarget {
     private final DiskSpaceTracker diskWatermarks;
     private final MigrationProposalTracker proposals;
     private final MigrationPhaseGate gate;
-    private final MigrationReporter reporter;
+    private final MigrationReporter reporter = new MigrationReporter();
     private final Map<StepId, IncomingTransfer> transfers = new TreeMap<>();
     private final Map<Integer, Long> throttledUntilMs = new TreeMap<>();
+    private final CopyPacer pacer;
+
+    /** The time that is added to the timeout of a response, because recent chunks needed it on a narrow link. */
+    private long extraTimeoutMs;
+
     private ShardMap.Steering steering = ShardMap.Steering.FREE;
 
     /**
@@ -58,6 +68,12 @@ final class MigrationTarget {
         boolean installing;
         long nextMs;
         long requestSentMs;
+        long firstRequestMs;
+
+        /** The received chunk, while it waits for its turn on the links to the followers. */
+        @Nullable
+        ShardChunk heldChunk;
+
         String waitReason = "";
     }
 
@@ -67,13 +83,18 @@ final class MigrationTarget {
             DiskSpaceTracker diskWatermarks,
             MigrationProposalTracker proposals,
             MigrationPhaseGate gate,
-            MigrationReporter reporter) {
+            CopyPacer pacer) {
         this.gate = gate;
-        this.reporter = reporter;
+
         this.nodeId = nodeId;
         this.raft = raft;
         this.diskWatermarks = diskWatermarks;
         this.proposals = proposals;
+        this.pacer = pacer;
+    }
+
+    MigrationReporter reporter() {
+        return reporter;
     }
 
     /**
@@ -115,11 +136,7 @@ final class MigrationTarget {
      *     group; otherwise null
      */
     ControlMessage.@Nullable ShardChunkRequest pullNextChunk(
-            int groupId,
-            ShardState state,
-            ShardMap current,
-            Map<Integer, Integer> activeBySource,
-            ControlMessageSender sender) {
+            int groupId, ShardState state, ShardMap current, Map<Integer, Integer> activeBySource) {
         StepId step = new StepId(groupId, state.shardId(), current.number());
         boolean isNew = state.status() == ShardState.Status.GONE;
         boolean isCopying = state.status() == ShardState.Status.RECEIVING && state.configNumber() == current.number();
@@ -138,6 +155,7 @@ final class MigrationTarget {
         activeBySource.merge(from, 1, Integer::sum);
         IncomingTransfer transfer = transfers.computeIfAbsent(step, s -> new IncomingTransfer());
         if (transfer.installing) {
+            installHeldChunk(step, transfer, from);
             return null;
         }
         if (transfer.nextMs > proposals.nowMs()) {
@@ -168,7 +186,8 @@ final class MigrationTarget {
                 state.shardId(), current.number(), from, groupId, nodeId, state.cursor());
         prepareNextPullRequest(transfer, source);
         if (transfer.sourceNodeId != nodeId) {
-            sender.send(transfer.sourceNodeId, pull);
+            pacer.sender().send(transfer.sourceNodeId, chunkLimit(groupId));
+            pacer.sender().send(transfer.sourceNodeId, pull);
             return null;
         }
         return pull;
@@ -185,9 +204,10 @@ final class MigrationTarget {
         } else if (transfer.emptyResponses > 0 && transfer.emptyResponses % MAX_EMPTY_RESPONSES == 0) {
             transfer.sourceNodeId = nextNodeRoundRobin(source.nodeIds(), transfer.sourceNodeId);
         }
+        transfer.firstRequestMs = transfer.awaitingResponse ? transfer.firstRequestMs : proposals.nowMs();
         transfer.awaitingResponse = true;
         transfer.requestSentMs = proposals.nowMs();
-        transfer.nextMs = proposals.nowMs() + RESPONSE_TIMEOUT_MS;
+        transfer.nextMs = proposals.nowMs() + RESPONSE_TIMEOUT_MS + extraTimeoutMs;
         proposals.scheduleWakeUp(transfer.nextMs);
     }
 
@@ -231,6 +251,9 @@ final class MigrationTarget {
             return;
         }
         transfer.emptyResponses = 0;
+        long neededMs =
+                Math.min(3 * (proposals.nowMs() - transfer.firstRequestMs), chunk.rows().length / MIN_BYTES_PER_MS);
+        extraTimeoutMs = Math.max(neededMs, extraTimeoutMs * 7 / 8);
         if (response.leaderId() != 0 && proposals.nowMs() >= transfer.nextLeaderTrialMs) {
             transfer.nextLeaderTrialMs = proposals.nowMs() + LEADER_TRIAL_INTERVAL_MS;
             transfer.sourceNodeId = response.leaderId();
@@ -284,6 +307,46 @@ final class MigrationTarget {
     private void proposeInstallChunk(StepId step, IncomingTransfer transfer, ShardChunk chunk, int fromGroupId) {
         transfer.installing = true;
         transfer.waitReason = "";
+        transfer.heldChunk = chunk;
+        installHeldChunk(step, transfer, fromGroupId);
+    }
+
+    ControlMessage.ShardChunkLimit chunkLimit(int groupId) {
+        List<Integer> followerIds = followersByRate(groupId);
+        if (followerIds.isEmpty()) {
+            return new ControlMessage.ShardChunkLimit(groupId, Integer.MAX_VALUE, 0);
+        }
+        int id = lastOfMajority(followerIds);
+        return new ControlMessage.ShardChunkLimit(
+                groupId, pacer.maxPieceBytes(id, followerIds.size()), pacer.roundTripMs(id));
+    }
+
+    /** Returns the other voters of a group, with the widest link first. */
+    private List<Integer> followersByRate(int groupId) {
+        return raft.replicaStatus(groupId).members().voterNodeIds().stream()
+                .filter(id -> id != nodeId)
+                .sorted(Comparator.comparingInt(id -> -pacer.maxPieceBytes(id, 1)))
+                .toList();
+    }
+
+    /** Returns the follower that completes a majority. A slower one must not hold the migration up. */
+    private static int lastOfMajority(List<Integer> followerIds) {
+        return followerIds.get((followerIds.size() - 1) / 2);
+    }
+
+    private void installHeldChunk(StepId step, IncomingTransfer transfer, int fromGroupId) {
+        ShardChunk chunk = transfer.heldChunk;
+        if (chunk == null) {
+            return;
+        }
+        List<Integer> followerIds = followersByRate(step.groupId());
+        if (!followerIds.isEmpty()) {
+            if (!pacer.tryStartPiece(step, lastOfMajority(followerIds))) {
+                return;
+            }
+            pacer.chargePiece(lastOfMajority(followerIds), (long) chunk.rows().length * followerIds.size());
+        }
+        transfer.heldChunk = null;
         raft.propose(
                 step.groupId(), MigrationCommand.encodeInstallCommand(chunk, fromGroupId), new CompletionCallback() {
                     @Override

@@ -9,6 +9,7 @@ import java.util.TreeSet;
 import java.util.function.Supplier;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.control.ControlMessageSender;
+import kvctl.node.control.CopyPacer;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.MigrationAmendment;
@@ -68,11 +69,12 @@ public final class ShardMigrator {
     private final DeletionPacer deletions;
     private final MigrationCanceller canceller;
     private final ControlMessageSender sender;
+    private final CopyPacer pacer;
     private final MigrationProposalTracker proposals;
     private final MigrationSource source;
     private final MigrationTarget target;
     private final MigrationPhaseGate gate;
-    private final MigrationReporter reporter = new MigrationReporter();
+    private final MigrationReporter reporter;
     private Set<Integer> ledGroups = Set.of();
     private long seenRevision = -1;
     private long seenStepCount;
@@ -89,17 +91,19 @@ public final class ShardMigrator {
             MultiRaft raft,
             LocalReplicas localGroups,
             Supplier<ShardMap> latestMap,
-            ControlMessageSender sender) {
+            CopyPacer pacer) {
         this.nodeId = nodeId;
         this.raft = raft;
         this.localGroups = localGroups;
         this.machines = localGroups.stateMachinesByGroup();
         this.latestMap = latestMap;
-        this.sender = sender;
+        this.sender = pacer.sender();
+        this.pacer = pacer;
         proposals = new MigrationProposalTracker(raft, limits);
-        source = new MigrationSource(nodeId, raft, machines, map, sender, proposals);
+        source = new MigrationSource(nodeId, raft, machines, map, pacer, proposals);
         gate = new MigrationPhaseGate(map, proposals);
-        target = new MigrationTarget(nodeId, raft, localGroups.diskWatermarks(), proposals, gate, reporter);
+        target = new MigrationTarget(nodeId, raft, localGroups.diskWatermarks(), proposals, gate, pacer);
+        reporter = target.reporter();
         deletions = new DeletionPacer(raft, proposals);
         canceller = new MigrationCanceller(nodeId, raft, localGroups, sender, proposals, deletions);
     }
@@ -191,7 +195,7 @@ public final class ShardMigrator {
         }
         boolean unchanged =
                 current.revision() == seenRevision && stepCount == seenStepCount && ledNow.equals(ledGroups);
-        if (nowMs < proposals.nextWakeUpMs() && unchanged) {
+        if (nowMs < proposals.nextWakeUpMs() && unchanged && !pacer.hasWaitingCopies()) {
             return;
         }
         scanCount++;
@@ -205,6 +209,7 @@ public final class ShardMigrator {
         // A cancellation may unfreeze a shard, which the target's measurement would not notice.
         reporter.discardObsoleteState(current, isCancelled() ? Set.of() : ledGroups);
         deletions.retainGroups(ledGroups);
+        source.retryDeferredPulls();
         for (int groupId : ledGroups) {
             pullIncomingShards(groupId, machines.get(groupId), current);
             source.dropMigratedShards(groupId, machines.get(groupId), current, deletions);
@@ -234,9 +239,9 @@ public final class ShardMigrator {
                 if (isCancelled()) {
                     continue;
                 }
-                ControlMessage.ShardChunkRequest localPull =
-                        target.pullNextChunk(groupId, state, current, taken, sender);
+                ControlMessage.ShardChunkRequest localPull = target.pullNextChunk(groupId, state, current, taken);
                 if (localPull != null) {
+                    source.setChunkLimit(target.chunkLimit(groupId));
                     handleMessage(nodeId, localPull, proposals.nowMs());
                 }
             }
@@ -283,7 +288,9 @@ public final class ShardMigrator {
     /** Handles a shard migration message. Other control messages are ignored. */
     public void handleMessage(int from, ControlMessage message, long nowMs) {
         proposals.setCurrentTime(nowMs);
-        if (message instanceof ControlMessage.ShardChunkRequest pull) {
+        if (message instanceof ControlMessage.ShardChunkLimit limit) {
+            source.setChunkLimit(limit);
+        } else if (message instanceof ControlMessage.ShardChunkRequest pull) {
             ControlMessage.ShardChunkResponse localResponse = source.handlePull(from, pull);
             if (localResponse != null) {
                 handleMessage(nodeId, localResponse, nowMs);

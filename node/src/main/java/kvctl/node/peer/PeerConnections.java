@@ -404,6 +404,10 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 applyFaults(rules, new DelayablePeerMessage(true, true, encoded.toBytes()));
             } else if (hasQueueCapacity(true)) {
                 PeerCodec.write(ensureLogFrameStarted(), controlMessage);
+                if (controlMessage instanceof ControlMessage.Ping ping && !ping.isReply()) {
+                    // In one frame or TLS record with the following data, the ping would arrive only with that data.
+                    writeBuffers();
+                }
                 writeBuffersIfLarge();
             }
         }

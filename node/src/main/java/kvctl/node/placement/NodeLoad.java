@@ -16,7 +16,7 @@ public final class NodeLoad {
     private static final int BUSY_HOLD_MS = 10_000;
 
     private static final int MIN_BUSY_PERCENT = 50;
-    private static final int MIN_BUSY_BYTES_PER_MS = 1 << 10;
+
     private static final int MIN_STARVED_PERCENT = 20;
 
     private final ArrayDeque<Integer> syncTimesMs = new ArrayDeque<>();
@@ -25,7 +25,7 @@ public final class NodeLoad {
     private long periodMs;
     private long workMs;
     private long lateMs;
-    private long inputBytes;
+
     private long remainingBusyMs;
     private boolean isStarved;
 
@@ -63,26 +63,28 @@ public final class NodeLoad {
      * @param elapsedMs the time since the previous iteration ended
      * @param iterationWorkMs the time that the iteration took, without its sync
      * @param iterationLateMs how much later than planned the iteration began
-     * @param bytes the size of the messages and requests that it processed
      */
-    public void recordIteration(long elapsedMs, long iterationWorkMs, long iterationLateMs, long bytes) {
+    public void recordIteration(long elapsedMs, long iterationWorkMs, long iterationLateMs) {
         periodMs += elapsedMs;
         workMs += iterationWorkMs;
         lateMs += iterationLateMs;
-        inputBytes += bytes;
+
         if (periodMs >= PERIOD_MS) {
-            boolean wasBusy =
-                    100 * workMs >= MIN_BUSY_PERCENT * periodMs || inputBytes >= MIN_BUSY_BYTES_PER_MS * periodMs;
+            boolean wasBusy = 100 * workMs >= MIN_BUSY_PERCENT * periodMs;
             remainingBusyMs = wasBusy ? BUSY_HOLD_MS : Math.max(0, remainingBusyMs - periodMs);
             isStarved = 100 * lateMs >= MIN_STARVED_PERCENT * periodMs;
             periodMs = 0;
             workMs = 0;
             lateMs = 0;
-            inputBytes = 0;
         }
     }
 
-    boolean isBusy() {
+    /** Records that the node's own copies fill a link for the given time, so that the delay of its messages is no fault. */
+    public void markBusy(long ms) {
+        remainingBusyMs = Math.max(remainingBusyMs, 2 * (PERIOD_MS + ms));
+    }
+
+    public boolean isBusy() {
         return remainingBusyMs > 0;
     }
 

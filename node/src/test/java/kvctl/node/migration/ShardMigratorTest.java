@@ -8,6 +8,7 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
+import kvctl.node.control.CopyPacer;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.ControllerFixture;
@@ -41,8 +42,13 @@ class ShardMigratorTest {
             Storage.openSimulated(new MemoryDisk(), new StorageIdentity("id", "n1", 1), 1, StorageConfig.DEFAULT);
     private final MultiRaft raft = new MultiRaft(1, storage, (group, to, message) -> {});
     private final TreeMap<Integer, KvStateMachine> machines = new TreeMap<>();
-    private final ShardMigrator migrator =
-            new ShardMigrator(1, MigrationLimits.DEFAULT, raft, new SingleLocalGroup(), () -> map, (to, message) -> {});
+    private final ShardMigrator migrator = new ShardMigrator(
+            1,
+            MigrationLimits.DEFAULT,
+            raft,
+            new SingleLocalGroup(),
+            () -> map,
+            new CopyPacer((to, message) -> {}, id -> true, ms -> {}));
     private long nowMs;
 
     private final class SingleLocalGroup implements ShardMigrator.LocalReplicas {

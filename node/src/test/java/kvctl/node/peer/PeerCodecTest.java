@@ -102,6 +102,7 @@ class PeerCodecTest {
                         List.of(0, 2),
                         List.of(new ControlMessage.LinkLatency(2, 5, 80), ControlMessage.LinkLatency.ofSilentNode(3))),
                 new ControlMessage.SlowNodeReport(),
+                new ControlMessage.ShardChunkLimit(3, Integer.MAX_VALUE, 60),
                 new ControlMessage.Relayed(1, 3, new ControlMessage.LeadershipTransferRequest(2, 7, 1)),
                 new ControlMessage.FreeSpaceReport(DiskSpaceTracker.Level.LITTLE));
     }

@@ -1,0 +1,224 @@
+package kvctl.node.control;
+
+import java.util.ArrayDeque;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.IntPredicate;
+import java.util.function.LongConsumer;
+import kvctl.node.control.ControlMessage.Ping;
+
+/**
+ * Fits a node's copies to its links, so that heartbeats and requests wait behind at most one short piece (HAZARDS A14).
+ * The copies are snapshots, the entries that a follower has missed, and migrations. Only the node's event loop thread
+ * uses this class.
+ *
+ * <p>A link is measured with a packet pair: one ping before a piece, and one after it. The gap between the replies is
+ * the piece's transmission time, whatever the distance, the queues and the peer's disk. Unless a link is fast, the
+ * copies take turns, because they probably share the node's uplink.
+ */
+public final class CopyPacer {
+    /** The round in the pings of this class, which no other ping has. */
+    public static final long PING_ROUND = 0;
+
+    private static final int MIN_MEASURED_BYTES = LinkEstimate.MIN_PIECE_BYTES / 2;
+    private static final int MAX_MEASUREMENTS_PER_LINK = 8;
+
+    /** The time after which a link without copies is forgotten, and unanswered pings count as lost. */
+    private static final int IDLE_MS = 5_000;
+
+    /** The longest time for which one piece holds up the other copies. */
+    private static final int MAX_TURN_MS = 1_000;
+
+    private static final int RETRY_MS = 10;
+
+    /** Pieces exceed their usual size only as far as a long round trip requires for 16 MiB per second. */
+    private static final int MAX_BYTES_PER_ROUND_TRIP_MS = 16 << 10;
+
+    private static final class Measurement {
+        final long id;
+        final long bytes;
+        final long sentMs;
+        long roundTripMs = -1;
+
+        Measurement(long id, long bytes, long sentMs) {
+            this.id = id;
+            this.bytes = bytes;
+            this.sentMs = sentMs;
+        }
+    }
+
+    private static final class Link {
+        final LinkEstimate estimate = new LinkEstimate();
+        final ArrayDeque<Measurement> measurements = new ArrayDeque<>();
+        long usedMs;
+    }
+
+    private final ControlMessageSender sender;
+    private final IntPredicate answersPings;
+    private final LongConsumer onLinkFull;
+    private final Map<Integer, Link> links = new TreeMap<>();
+
+    /** The copies that wait for their turn, in order. */
+    private final ArrayDeque<Object> waiting = new ArrayDeque<>();
+
+    private boolean isTurnOffered;
+    private long nextTurnMs = Long.MIN_VALUE;
+    private long nextId;
+    private long firstIdOfTurn;
+    private long repliesOfTurn;
+    private long nowMs;
+
+    /**
+     * Creates the pacer of a node.
+     *
+     * @param answersPings tests whether a peer's release allows its link to be measured
+     * @param onLinkFull receives the time of each piece that fills a link, and so delays the node's other messages
+     */
+    public CopyPacer(ControlMessageSender sender, IntPredicate answersPings, LongConsumer onLinkFull) {
+        this.sender = sender;
+        this.answersPings = answersPings;
+        this.onLinkFull = onLinkFull;
+    }
+
+    /** Advances the time for the messages that are handled before {@link #tick}, or after a sync. */
+    public void setNowMs(long newNowMs) {
+        nowMs = newNowMs;
+    }
+
+    /** Begins an iteration. A copy that has not used its turn in the previous one loses it. */
+    public void tick(long newNowMs) {
+        nowMs = newNowMs;
+        if (isTurnOffered) {
+            waiting.poll();
+        }
+        isTurnOffered = !waiting.isEmpty() && nowMs >= nextTurnMs;
+        if (!links.isEmpty()) {
+            links.values().removeIf(link -> nowMs - link.usedMs > IDLE_MS);
+        }
+    }
+
+    /** Returns the time at which the waiting copies should ask again. */
+    public long nextDeadlineMs() {
+        return waiting.isEmpty() ? Long.MAX_VALUE : Math.max(nowMs, Math.min(nextTurnMs, nowMs + RETRY_MS));
+    }
+
+    public boolean hasWaitingCopies() {
+        return !waiting.isEmpty();
+    }
+
+    private LinkEstimate use(int to) {
+        Link link = links.computeIfAbsent(to, id -> new Link());
+        link.usedMs = nowMs;
+        return link.estimate;
+    }
+
+    // --- Sizes ---
+
+    /** Returns the largest piece for a link, if the piece goes to this many nodes at once. */
+    public int maxPieceBytes(int to, int recipients) {
+        return answersPings.test(to) ? use(to).pieceBytes(recipients) : Integer.MAX_VALUE;
+    }
+
+    /** Returns the round trip to a peer, or 0 if it has not been measured. */
+    public int roundTripMs(int to) {
+        return use(to).roundTripMs();
+    }
+
+    /** Returns the size that a piece should have for a round trip, if the links are wide enough. */
+    public static int bytesForDistance(long roundTripMs, int usualBytes, long maxBytes) {
+        return (int) Math.max(usualBytes, Math.min(maxBytes, roundTripMs * MAX_BYTES_PER_ROUND_TRIP_MS));
+    }
+
+    // --- Turns ---
+
+    /**
+     * Returns whether a copy may send a piece now. Otherwise the copy keeps its place in the queue, provided that it asks
+     * again in each iteration.
+     *
+     * @param copy a value that identifies the copy
+     */
+    public boolean tryStartPiece(Object copy, int to) {
+        if (!needsTurns(to)) {
+            return true;
+        }
+        if (!waiting.contains(copy)) {
+            waiting.add(copy);
+        }
+        if (nowMs < nextTurnMs || !copy.equals(waiting.peek())) {
+            return false;
+        }
+        waiting.remove();
+        isTurnOffered = false;
+        return true;
+    }
+
+    private boolean needsTurns(int to) {
+        return answersPings.test(to) && !use(to).isFast();
+    }
+
+    /** Delays the next turn until a piece that is about to be sent has left, or has been acknowledged. */
+    public void chargePiece(int to, long bytes) {
+        if (bytes >= MIN_MEASURED_BYTES && needsTurns(to)) {
+            long ms = use(to).transmissionMs(bytes);
+            nextTurnMs = nowMs + Math.min(MAX_TURN_MS, ms + ms / 4);
+            firstIdOfTurn = nextId;
+            repliesOfTurn = 0;
+            if (use(to).isSaturated()) {
+                onLinkFull.accept(ms);
+            }
+        }
+    }
+
+    // --- Measurement ---
+
+    /** Returns the sender for the messages that are not part of a copy. */
+    public ControlMessageSender sender() {
+        return sender;
+    }
+
+    /** Returns whether a copy has recently used the link to a peer, so that its messages are worth measuring. */
+    public boolean isCopyingTo(int to) {
+        return !links.isEmpty() && links.containsKey(to);
+    }
+
+    /** Sends a message of the given size, and measures the link with it if it is large enough. */
+    public void sendAndMeasure(int to, long bytes, Runnable send) {
+        Link link = links.get(to);
+        if (link != null && !link.measurements.isEmpty() && nowMs - link.measurements.getLast().sentMs > IDLE_MS) {
+            link.measurements.clear();
+        }
+        if (link == null || bytes < MIN_MEASURED_BYTES || link.measurements.size() >= MAX_MEASUREMENTS_PER_LINK) {
+            send.run();
+            return;
+        }
+        long id = nextId++;
+        link.measurements.add(new Measurement(id, bytes, nowMs));
+        // A peer echoes the time in a ping, so that field can identify it.
+        sender.send(to, new Ping(PING_ROUND, 2 * id, false));
+        send.run();
+        sender.send(to, new Ping(PING_ROUND, 2 * id + 1, false));
+    }
+
+    public void onPingReply(int from, Ping reply) {
+        Link link = links.get(from);
+        long id = reply.sentMs() / 2;
+        if (link == null) {
+            return;
+        }
+        link.measurements.removeIf(earlier -> earlier.id < id);
+        Measurement measurement = link.measurements.peek();
+        if (measurement == null || measurement.id != id) {
+            return;
+        }
+        long elapsedMs = Math.max(0, nowMs - measurement.sentMs);
+        if (reply.sentMs() % 2 == 0) {
+            measurement.roundTripMs = elapsedMs;
+        } else if (link.measurements.remove().roundTripMs >= 0) {
+            link.estimate.record(
+                    measurement.bytes, Math.max(0, elapsedMs - measurement.roundTripMs), measurement.roundTripMs);
+            if (id >= firstIdOfTurn && ++repliesOfTurn == nextId - firstIdOfTurn) {
+                nextTurnMs = nowMs;
+            }
+        }
+    }
+}

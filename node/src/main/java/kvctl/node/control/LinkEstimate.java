@@ -1,0 +1,81 @@
+package kvctl.node.control;
+
+import org.jspecify.annotations.Nullable;
+
+/** The measured rate and round trip of the link to one peer, and the size of the pieces that suit it. */
+final class LinkEstimate {
+    static final int MIN_PIECE_BYTES = 2 << 10;
+    private static final int FIRST_PIECE_BYTES = 8 << 10;
+
+    /** The rate that is assumed until one has been measured, which is 1 Mbit/s. */
+    static final int ASSUMED_BYTES_PER_MS = 125;
+
+    /** A piece occupies the link for one round trip, but for at least and at most these times. */
+    private static final int MIN_PIECE_MS = 25;
+
+    private static final int MAX_PIECE_MS = 100;
+
+    /** The number of slower samples in a row that lower the estimate. One may be due to a busy event loop. */
+    private static final int MAX_SLOWER_SAMPLES = 3;
+
+    private static final int MAX_FAST_MS = 2;
+    private static final int MIN_SATURATED_SAMPLES = 5;
+
+    private record Sample(long bytes, long ms) {}
+
+    private @Nullable Sample best;
+    private int slowerSamples;
+    private long limitedSamples;
+    private long roundTripMs;
+
+    /** Records that the link has needed {@code transmissionMs} for a message, in addition to its round trip. */
+    void record(long bytes, long transmissionMs, long sampledRoundTripMs) {
+        // The minimum rises slowly, so that it follows a longer route but not a passing queue.
+        roundTripMs =
+                Math.min(sampledRoundTripMs, best == null ? Integer.MAX_VALUE : roundTripMs + roundTripMs / 8 + 1);
+        limitedSamples = transmissionMs > MAX_FAST_MS ? limitedSamples + 1 + bytes / (64 << 10) : 0;
+        Sample sample = new Sample(bytes, transmissionMs);
+        slowerSamples = transmissionMs < pieceMs() / 2 ? 0 : slowerSamples + 1;
+        if (best == null
+                || pieceBytes(sample, 1) >= pieceBytes(best, 1)
+                || slowerSamples >= MAX_SLOWER_SAMPLES
+                || transmissionMs > 4 * pieceMs()) {
+            best = sample;
+            slowerSamples = 0;
+        }
+    }
+
+    private long pieceMs() {
+        return Math.max(MIN_PIECE_MS, Math.min(MAX_PIECE_MS, roundTripMs));
+    }
+
+    /** Returns the largest size for a piece that is sent to this many nodes at once. */
+    int pieceBytes(int recipients) {
+        return best == null ? FIRST_PIECE_BYTES : pieceBytes(best, recipients);
+    }
+
+    private int pieceBytes(Sample sample, int recipients) {
+        // Pieces grow in steps, because a traffic shaper lets a short burst pass at full speed.
+        long provenBytes = Math.max(FIRST_PIECE_BYTES, sample.bytes * (pieceMs() > MIN_PIECE_MS ? 4 : 2));
+        long fittingBytes = sample.bytes * pieceMs() / Math.max(1, sample.ms * recipients);
+        return (int) Math.max(MIN_PIECE_BYTES, Math.min(provenBytes, fittingBytes));
+    }
+
+    long transmissionMs(long bytes) {
+        return best == null ? bytes / ASSUMED_BYTES_PER_MS : bytes * best.ms / best.bytes;
+    }
+
+    /** Returns whether the rate has limited several pieces in a row, or a very large one. Packet loss or a stall delays only some. */
+    boolean isSaturated() {
+        return limitedSamples >= MIN_SATURATED_SAMPLES;
+    }
+
+    /** Returns whether pieces cross the link so quickly that they delay nothing. */
+    boolean isFast() {
+        return best != null && best.ms <= MAX_FAST_MS;
+    }
+
+    int roundTripMs() {
+        return (int) roundTripMs;
+    }
+}
