@@ -1,5 +1,6 @@
 package kvctl.node.core;
 
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -11,11 +12,13 @@ import kvctl.node.control.ControlMessage;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.placement.LatencyComparison;
 import kvctl.node.placement.LatencyMonitor;
+import kvctl.node.placement.LeaderScore;
 import kvctl.node.placement.NodeLoad;
+import kvctl.node.placement.TakeoverBackoff;
 import kvctl.protocol.Feature;
+import kvctl.protocol.PlacementTask;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.SlowNode;
-import kvctl.raft.Members;
 import kvctl.raft.Message;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
@@ -39,10 +42,8 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
      */
     private static final int IGNORE_TIMEOUTS = 5;
 
-    /** The first wait between challenges that no majority needs, in maximum election timeouts. */
-    private static final int FIRST_BACKOFF_TIMEOUTS = 10;
-
-    private static final int MAX_BACKOFF_DOUBLINGS = 6;
+    /** The rounds of probes before a challenge begins, so that all members have measured the reason for the move. */
+    private static final int GRACE_ROUNDS = 10;
 
     private static final class Challenge {
         final int leaderId;
@@ -65,11 +66,14 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
     private final NodeCore.PeerTransport sender;
     private final NodeLoad load;
     private final Map<Integer, Challenge> challenges = new TreeMap<>();
+    private final Map<Integer, Integer> lastLeaderIds = new TreeMap<>();
+    private final Map<Integer, TakeoverBackoff> backoffs = new TreeMap<>();
+    private final boolean movesLeaders;
     private Consumer<String> log = message -> {};
     private @Nullable LatencyMonitor monitor;
     private LatencyComparison comparison = LatencyComparison.EMPTY;
-    private long lastOptionalStartMs = Long.MIN_VALUE / 2;
-    private int backoffDoublings;
+    private long roundMs;
+    private List<PlacementTask> tasks = List.of();
 
     LeaderChallenger(LocalGroups groups, NodeCore.PeerTransport sender, NodeLoad load) {
         this.nodeId = groups.replicaManager().localNode().id();
@@ -79,11 +83,13 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
         this.diskSpace = groups.replicaManager().diskWatermarks();
         this.sender = sender;
         this.load = load;
-        this.monitor = new LatencyMonitor(nodeId, LatencyMonitor.ROUND_MS, load, this, sender);
+        this.movesLeaders = groups.replicaManager().clusterServiceSettings().movesLeaders();
+        setRoundMs(LatencyMonitor.ROUND_MS);
     }
 
     /** Sets the interval between latency probes. With 0, this node neither measures nor takes over. */
     void setRoundMs(long roundMs) {
+        this.roundMs = roundMs;
         monitor = roundMs == 0 ? null : new LatencyMonitor(nodeId, roundMs, load, this, sender);
     }
 
@@ -112,10 +118,37 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
                 && !(message instanceof Message.TimeoutNow);
     }
 
-    /** Returns whether a follower would be worse for any other member than this node, which leads the group. */
-    boolean isWorseLeader(int followerId, Members members) {
-        return leaders.isSlow(followerId)
-                || !findMembersSlowedBy(followerId, nodeId, members).isEmpty();
+    private LeaderScore score(RaftStatus status, int leaderId, int candidateId) {
+        return LeaderScore.of(comparison, status, leaderId, candidateId, leaders::isSlow);
+    }
+
+    private TakeoverBackoff backoffOf(int groupId) {
+        return backoffs.computeIfAbsent(groupId, id -> new TakeoverBackoff(roundMs));
+    }
+
+    /** Returns whether balancing may move a group that this node leads to a follower. */
+    boolean mayBalanceTo(int followerId, RaftStatus status, long nowMs) {
+        LeaderScore score = score(status, nodeId, followerId);
+        boolean isKnown = score.isMeasured() || monitor == null || !monitor.isDistant(followerId);
+        return movesLeaders
+                && isKnown
+                && !score.isWorse()
+                && !backoffOf(status.groupId()).mustWait(score, nowMs)
+                && status.peers().stream().allMatch(peer -> peer.snapshotOffset() == 0);
+    }
+
+    /** Returns whether a transfer would restart a snapshot, and speed up neither a majority nor that snapshot. */
+    boolean isKeptBySnapshot(int followerId, RaftStatus status) {
+        LeaderScore score = score(status, nodeId, followerId);
+        return !score.hasFasterMajority()
+                && status.peers().stream()
+                        .anyMatch(peer -> peer.snapshotOffset() > 0
+                                && (load.isBusy() || !score.gainedIds().contains(peer.nodeId())));
+    }
+
+    /** Returns the groups that this node keeps for now, although a follower seems better. */
+    List<PlacementTask> tasks() {
+        return tasks;
     }
 
     /** Measures the links and advances the challenges if that is due. */
@@ -124,12 +157,39 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
         if (updated == null) {
             return;
         }
+        raft.groupIds().forEach(groupId -> observeLeader(groupId, nowMs));
         comparison = updated;
         updateSlowNodes();
-        challenges.keySet().retainAll(raft.groupIds());
-        for (int groupId : raft.groupIds()) {
+        List.of(challenges, lastLeaderIds, backoffs).forEach(map -> map.keySet().retainAll(raft.groupIds()));
+        tasks = new ArrayList<>();
+        for (int groupId : movesLeaders ? raft.groupIds() : List.<Integer>of()) {
             Challenge challenge = comparison.canVote(nodeId, groupId) ? advance(groupId, nowMs) : null;
             challenges.compute(groupId, (id, old) -> challenge);
+        }
+    }
+
+    /** Informs the backoff. The comparison must not be updated yet, so that it still shows why a leader has moved. */
+    private void observeLeader(int groupId, long nowMs) {
+        int leaderId = raft.leaderId(groupId);
+        Integer lastId = leaderId == 0 ? null : lastLeaderIds.put(groupId, leaderId);
+        if (lastId != null && lastId != leaderId) {
+            backoffOf(groupId).onLeaderChanged(score(raft.replicaStatus(groupId), lastId, leaderId), nowMs);
+        } else if (lastId != null) {
+            backoffOf(groupId).update(comparison, leaderId, nowMs);
+        }
+    }
+
+    private void reportWait(RaftStatus status, long nowMs) {
+        TakeoverBackoff backoff = backoffOf(status.groupId());
+        if (status.members().voterNodeIds().stream()
+                .map(id -> score(status, nodeId, id))
+                .anyMatch(score -> score.isBetter() && backoff.mustWait(score, nowMs))) {
+            tasks.add(new PlacementTask(
+                    status.groupId(),
+                    "keeping a slow leader",
+                    "its last change of leader did not help",
+                    backoff.waitedMs(nowMs),
+                    false));
         }
     }
 
@@ -155,24 +215,24 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
         }
         if (challenge != null && challenge.isIgnoring) {
             return challenge;
-        } else if (leaderId == 0 || leaderId == nodeId || !isBetterLeader(leaderId, status.members())) {
-            return null;
+        } else if (leaderId == nodeId) {
+            reportWait(status, nowMs);
         }
-        boolean isOutvoted = isOutvoted(leaderId, status);
+        LeaderScore score = score(status, leaderId, nodeId);
+        if (leaderId == 0 || !score.isBetter() || backoffOf(groupId).mustWait(score, nowMs)) {
+            return challenge; // It remains, because the score of an intermittent fault varies.
+        }
         if (challenge == null) {
-            if (!isOutvoted && !leaders.isSlow(leaderId) && !tryStartOptionalChallenge(nowMs)) {
-                return null;
-            }
-            challenge = new Challenge(leaderId, nowMs);
+            challenge = new Challenge(leaderId, nowMs + GRACE_ROUNDS * roundMs);
             // The followers take turns, so that the groups of one leader stay together.
             long rank = status.members().nodeIds().headSet(nodeId).stream()
                     .filter(id -> id != leaderId)
                     .count();
-            challenge.nextRequestMs = nowMs + Math.min(rank, 2) * timeoutMs;
+            challenge.nextRequestMs = challenge.startMs + Math.min(rank, 2) * timeoutMs;
         }
-        if (nowMs - challenge.startMs < TRANSFER_TIMEOUTS * timeoutMs) {
+        if (nowMs - challenge.startMs < TRANSFER_TIMEOUTS * timeoutMs || !challenge.hasRequested) {
             requestTransferIfDue(challenge, status, nowMs);
-        } else if (isOutvoted) {
+        } else if (score.hasFasterMajority() && nowMs >= challenge.nextRequestMs) {
             challenge.isIgnoring = true;
             log.accept(leaders.nodeName(nodeId) + " ignores " + leaders.nodeName(leaderId) + ", which has not handed "
                     + leaders.groupName(groupId) + " over, so that another leader is elected");
@@ -196,47 +256,6 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
         sender.send(
                 challenge.leaderId,
                 new ControlMessage.LeadershipTransferRequest(status.groupId(), status.currentTerm(), nodeId));
-    }
-
-    /**
-     * Returns the other members whose link to a node is much slower than their link to an alternative. Learners count,
-     * because a membership change waits until they have caught up.
-     */
-    private List<Integer> findMembersSlowedBy(int slowId, int alternativeId, Members members) {
-        return members.nodeIds().stream()
-                .filter(id -> id != slowId && id != alternativeId)
-                .filter(id -> comparison.isSlowerFor(id, slowId, alternativeId))
-                .toList();
-    }
-
-    private boolean isBetterLeader(int leaderId, Members members) {
-        int gain = findMembersSlowedBy(leaderId, nodeId, members).size()
-                - findMembersSlowedBy(nodeId, leaderId, members).size();
-        return !leaders.isSlow(nodeId) && (gain > 0 || gain == 0 && leaders.isSlow(leaderId));
-    }
-
-    /** Returns whether this node belongs to a majority whose members are all closer to it than to the leader. */
-    private boolean isOutvoted(int leaderId, RaftStatus status) {
-        List<Integer> allyIds = findMembersSlowedBy(leaderId, nodeId, status.members()).stream()
-                .filter(id -> comparison.canVote(id, status.groupId()) && comparison.isSlowerFor(nodeId, leaderId, id))
-                .toList();
-        return status.members().isQuorum(id -> id == nodeId || allyIds.contains(id));
-    }
-
-    /**
-     * Limits the challenges of a leader that has only some bad links. The fault may follow the leadership, as when a
-     * link loses only large packets, so the wait doubles as long as challenges keep recurring.
-     */
-    private boolean tryStartOptionalChallenge(long nowMs) {
-        long firstWaitMs = FIRST_BACKOFF_TIMEOUTS * timeoutMs;
-        long sinceMs = nowMs - lastOptionalStartMs;
-        if (sinceMs >= firstWaitMs << backoffDoublings) {
-            boolean isRecurring = sinceMs < 2 * firstWaitMs << MAX_BACKOFF_DOUBLINGS;
-            backoffDoublings = isRecurring ? Math.min(MAX_BACKOFF_DOUBLINGS, backoffDoublings + 1) : 0;
-            lastOptionalStartMs = nowMs;
-        }
-        // The groups that share the link are challenged together.
-        return nowMs - lastOptionalStartMs < TRANSFER_TIMEOUTS * timeoutMs;
     }
 
     // --- What the monitor measures ---

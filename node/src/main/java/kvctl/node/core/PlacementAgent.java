@@ -114,7 +114,8 @@ final class PlacementAgent implements PlacementManager.Host {
     }
 
     List<PlacementTask> tasks() {
-        return manager == null ? List.of() : manager.tasks();
+        return Stream.concat(manager == null ? Stream.of() : manager.tasks().stream(), challenger.tasks().stream())
+                .toList();
     }
 
     @Override
@@ -205,7 +206,9 @@ final class PlacementAgent implements PlacementManager.Host {
             return;
         }
         RaftStatus status = raft.replicaStatus(groupId);
-        if (status.currentTerm() == request.term() && findCandidateIds(status).contains(request.toNodeId())) {
+        if (status.currentTerm() == request.term()
+                && findCandidateIds(status).contains(request.toNodeId())
+                && !challenger.isKeptBySnapshot(request.toNodeId(), status)) {
             raft.transferLeadership(groupId, request.toNodeId(), nowMs);
         }
     }
@@ -312,7 +315,7 @@ final class PlacementAgent implements PlacementManager.Host {
                         .map(RaftStatus.FollowerStatus::nodeId)
                         .toList(),
                 findCandidateIds(status).stream()
-                        .filter(id -> !challenger.isWorseLeader(id, status.members()))
+                        .filter(id -> challenger.mayBalanceTo(id, status, nowMs))
                         .toList());
     }
 

@@ -27,7 +27,7 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer
 
     private static final int MIN_SLOWDOWN = 4;
 
-    private static boolean isMuchSlower(long latencyMs, long otherMs, int floorMs) {
+    static boolean isMuchSlower(long latencyMs, long otherMs, int floorMs) {
         return latencyMs >= floorMs && latencyMs >= MIN_SLOWDOWN * otherMs;
     }
 
@@ -51,12 +51,24 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer
         boolean hasObserverReported = reports.containsKey(observerId);
         LatencyReport report = reports.get(hasObserverReported ? observerId : nodeId);
         int farId = hasObserverReported ? nodeId : observerId;
-        return report == null
-                ? null
-                : report.links().stream()
-                        .filter(link -> link.nodeId() == farId)
-                        .findFirst()
-                        .orElse(null);
+        for (LinkLatency link : report == null ? List.<LinkLatency>of() : report.links()) {
+            if (link.nodeId() == farId) {
+                return link;
+            }
+        }
+        return null;
+    }
+
+    /** Returns a time that a round trip often exceeds, or 0 if the link has not been measured. */
+    int lowMs(int observerId, int nodeId) {
+        LinkLatency link = findLink(observerId, nodeId);
+        return link == null ? 0 : link.lowMs();
+    }
+
+    /** Returns a time that a round trip hardly ever exceeds, which is unlimited if the link has not been measured. */
+    int highMs(int observerId, int nodeId) {
+        LinkLatency link = findLink(observerId, nodeId);
+        return observerId == nodeId ? 0 : link == null ? Integer.MAX_VALUE : link.highMs();
     }
 
     private boolean isBusy(int nodeId) {
@@ -64,11 +76,10 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer
     }
 
     /** Returns whether an observer's link to a node is known to be much slower than its link to an alternative. */
-    public boolean isSlowerFor(int observerId, int nodeId, int alternativeId) {
-        LinkLatency link = findLink(observerId, nodeId);
-        LinkLatency alternative = findLink(observerId, alternativeId);
+    boolean isSlowerFor(int observerId, int nodeId, int alternativeId) {
+
         int floorMs = isBusy(observerId) || isBusy(nodeId) ? MIN_SLOW_BUSY_MS : MIN_SLOW_MS;
-        return link != null && alternative != null && isMuchSlower(link.lowMs(), alternative.highMs(), floorMs);
+        return isMuchSlower(lowMs(observerId, nodeId), highMs(observerId, alternativeId), floorMs);
     }
 
     /** Returns whether a node responds, and can vote and store entries in a group. */

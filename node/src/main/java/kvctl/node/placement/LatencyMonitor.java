@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Measures the latency of the links to a node's peers, and collects the peers' own measurements. A healthy node probes
- * only its leaders, and rarely. Once something is slow, the node and its peers probe each other in every round. Only the
+ * only its leaders, and rarely. Once something is slow or distant, the node and its peers probe each other in every round. Only the
  * node's event loop thread uses this class.
  */
 public final class LatencyMonitor {
@@ -47,6 +47,9 @@ public final class LatencyMonitor {
         LatencyReport report;
 
         long heardMs;
+
+        /** The number of replies in a row that took long enough for the choice of a leader to matter. */
+        long distantReplies;
 
         /** The time at which the peer's last outage ended. */
         long returnedMs = Long.MIN_VALUE;
@@ -154,7 +157,7 @@ public final class LatencyMonitor {
         links = List.copyOf(estimates);
         votingGroupIds = groups.votingGroupIds();
         reports.put(nodeId, createReport(0));
-        if (reports.values().stream().anyMatch(report -> report.syncMs() >= LatencyComparison.MIN_SLOW_MS)) {
+        if (reports.values().stream().anyMatch(report -> report.syncMs() >= LeaderScore.MIN_DISTANCE_MS)) {
             load.requestSync(ROUNDS_PER_UPDATE * roundMs, nowMs);
         }
         return new LatencyComparison(reports, findSlowDisks(reports, nowMs));
@@ -170,6 +173,11 @@ public final class LatencyMonitor {
         return slowIds.stream()
                 .filter(id -> nowMs - slowSyncsSinceMs.get(id) >= LatencyWindow.SIZE * roundMs)
                 .collect(Collectors.toSet());
+    }
+
+    /** Returns whether a peer is so far away that its links must be measured before it gets a leadership. */
+    public boolean isDistant(int peerId) {
+        return peers.containsKey(peerId) && peers.get(peerId).distantReplies >= 3;
     }
 
     private boolean isLate(Peer peer, long nowMs) {
@@ -201,7 +209,9 @@ public final class LatencyMonitor {
             return;
         }
         int syncMs = Math.max(report.syncMs(), load.syncMs());
-        if (peer.window.recordReply(report.round(), syncMs, nowMs) >= LatencyComparison.MIN_SLOW_MS) {
+        long latencyMs = peer.window.recordReply(report.round(), syncMs, nowMs);
+        peer.distantReplies = latencyMs - syncMs >= LeaderScore.MIN_DISTANCE_MS ? peer.distantReplies + 1 : 0;
+        if (latencyMs >= LatencyComparison.MIN_SLOW_MS || isDistant(from)) {
             becomeSuspicious(nowMs);
         }
         if (isSilent(peer, nowMs)) {

@@ -47,6 +47,7 @@ final class ReleasedTopologyTest {
             redis: moved
             answer_within: 1s
             replace_after: 10m
+            move_leaders: false
             tls: certs
             tokens: secrets
             names: [kv.example.org]

@@ -204,7 +204,7 @@ class TopologyTest {
                         "topology.yaml:3:1: unknown field 'copies'. Fields allowed here: cluster, shards, "
                                 + "placement, vnodes, "
                                 + "base_port, nodes, controller, groups, replicas, node, read, ack, storage, redis, "
-                                + "answer_within, replace_after, tls, tokens, names, program.",
+                                + "answer_within, replace_after, move_leaders, tls, tokens, names, program.",
                         "topology.yaml:5:24: unknown field 'hots'. Did you mean 'host'?",
                         "topology.yaml:6:19: port 7101 of node 'mumbai' is already used by node 'delhi' on 127.0.0.1.",
                         "topology.yaml:7:3: the names 'Delhi' and 'delhi' differ only in case; some file systems can't tell their directories apart.",

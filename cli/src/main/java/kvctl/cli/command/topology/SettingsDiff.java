@@ -92,6 +92,7 @@ final class SettingsDiff {
         values.put("redis", service.redis());
         values.put("answer_within", service.answerMs());
         values.put("replace_after", service.replaceAfterMs());
+        values.put("move_leaders", service.movesLeaders());
         values.put("tls", TopologyFiles.realPath(service.tls()));
         values.put("tokens", TopologyFiles.realPath(service.tokens()));
         values.put("names", Set.copyOf(service.names()));

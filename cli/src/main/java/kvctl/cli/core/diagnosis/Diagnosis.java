@@ -368,15 +368,22 @@ public final class Diagnosis {
                 .orElse(null);
     }
 
-    /** Returns what automatic placement is doing or waiting for, according to the controller's leader. */
+    /** Returns what automatic placement is doing or waiting for, according to the leaders that decide it. */
     public List<PlacementTask> placementTasks() {
-        GroupDiagnosis controller = group(ShardMap.CONTROLLER);
-        NodeReport leader = controller == null ? null : reports.get(controller.leaderId());
-        return leader == null || leader.status() == null
-                ? List.of()
-                : leader.status().placementTasks().stream()
+        List<PlacementTask> tasks = new ArrayList<>();
+        reports.forEach((nodeId, report) -> {
+            if (report.status() != null) {
+                report.status().placementTasks().stream()
                         .filter(task -> group(task.groupId()) != null)
-                        .toList();
+                        .filter(task -> leads(nodeId, ShardMap.CONTROLLER) || leads(nodeId, task.groupId()))
+                        .forEach(tasks::add);
+            }
+        });
+        return tasks;
+    }
+
+    private boolean leads(int nodeId, int groupId) {
+        return group(groupId) != null && group(groupId).leaderId() == nodeId;
     }
 
     /** Returns the sides into which the responding nodes are divided. Without a partition there is at most one. */

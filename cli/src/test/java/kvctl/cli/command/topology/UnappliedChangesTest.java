@@ -70,6 +70,7 @@ final class UnappliedChangesTest {
             redis: moved                     | redis         | with a rolling restart
             answer_within: 1s                | answer_within | with a rolling restart
             replace_after: 1m                | replace_after | with a rolling restart
+            move_leaders: false              | move_leaders  | with a rolling restart
             names: [kv.example.org]          | names         | with a rolling restart
             node: {heap: 512m}               | heap          | with a rolling restart
             node: {snapshot: {entries: 500}} | snapshot      | with a rolling restart

@@ -20,6 +20,7 @@ public final class ServiceBuilder {
     public List<String> names = List.of();
     public @Nullable Program program;
     public int replaceAfterMs;
+    public boolean movesLeaders = true;
 
     ServiceBuilder() {}
 
@@ -36,11 +37,13 @@ public final class ServiceBuilder {
         copy.names = original.names();
         copy.program = original.program();
         copy.replaceAfterMs = original.replaceAfterMs();
+        copy.movesLeaders = original.movesLeaders();
         change.accept(copy);
         return copy.build();
     }
 
     Topology.Service build() {
-        return new Topology.Service(read, ack, storage, redis, answerMs, tls, tokens, names, program, replaceAfterMs);
+        return new Topology.Service(
+                read, ack, storage, redis, answerMs, tls, tokens, names, program, replaceAfterMs, movesLeaders);
     }
 }

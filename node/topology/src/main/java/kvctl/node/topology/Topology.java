@@ -10,6 +10,7 @@ import java.util.stream.IntStream;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.HashRing;
+import kvctl.protocol.Internal;
 import kvctl.protocol.Placement;
 import kvctl.protocol.ShardMap;
 import kvctl.text.FileErrorMessages;
@@ -158,6 +159,7 @@ public record Topology(
      * @param program the external program that serves clients, or null for kvctl's built-in store
      * @param replaceAfterMs the silence after which a node's replicas move to other nodes. They never move if it is
      *     {@link Integer#MAX_VALUE}, or 0, which means that the file does not have the setting
+     * @param movesLeaders whether leaderships move to balance the nodes, and away from slow ones
      */
     public record Service(
             Freshness.Level read,
@@ -169,7 +171,27 @@ public record Topology(
             String tokens,
             List<String> names,
             @Nullable Program program,
-            int replaceAfterMs) {
+            int replaceAfterMs,
+            @Internal boolean movesLeaders) {
+
+        /** Creates settings with which leaderships move automatically. */
+        public Service(
+                Freshness.Level read,
+                Ack ack,
+                StorageKind storage,
+                RedisRoute redis,
+                int answerMs,
+                String tls,
+                String tokens,
+                List<String> names,
+                @Nullable Program program,
+                int replaceAfterMs) {
+            this(read, ack, storage, redis, answerMs, tls, tokens, names, program, replaceAfterMs, true);
+        }
+
+        @Internal
+        public Service {}
+
         /** Creates settings with which the replicas of a silent node stay where they are. */
         public Service(
                 Freshness.Level read,

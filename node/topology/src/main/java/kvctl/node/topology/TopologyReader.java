@@ -45,6 +45,7 @@ final class TopologyReader {
         "redis",
         "answer_within",
         "replace_after",
+        "move_leaders",
         "tls",
         "tokens",
         "names",
@@ -206,6 +207,8 @@ final class TopologyReader {
         service.names = top.containsKey("names") ? parseHostNames(top.get("names")) : service.names;
         service.replaceAfterMs = source.parseScalarField(
                 top, "replace_after", service.replaceAfterMs, TopologyValueCodec::parseReplacementDelayMs);
+        service.movesLeaders =
+                source.parseScalarField(top, "move_leaders", service.movesLeaders, TopologyValueCodec::parseBoolean);
         return service.build();
     }
 
@@ -576,7 +579,8 @@ final class TopologyReader {
     /** Returns whether a key resembles a setting that the first releases did not have. */
     private static boolean resemblesLaterField(String name) {
         return resemblesReplicasField(name)
-                || !formatSpellingSuggestion(name, List.of("replace_after")).isEmpty();
+                || !formatSpellingSuggestion(name, List.of("replace_after", "move_leaders"))
+                        .isEmpty();
     }
 
     private static boolean resemblesReplicasField(String name) {

@@ -141,6 +141,9 @@ final class TopologyWriter {
         top.put("storage", TopologyValueCodec.formatEnum(service.storage()));
         top.put("redis", TopologyValueCodec.formatEnum(service.redis()));
         top.put("answer_within", service.answerMs() + "ms");
+        if (!service.movesLeaders()) {
+            top.put("move_leaders", false);
+        }
         if (service.replaceAfterMs() != 0) {
             top.put("replace_after", TopologyValueCodec.formatReplacementDelay(service.replaceAfterMs()));
         }
