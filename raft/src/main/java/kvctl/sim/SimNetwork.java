@@ -48,6 +48,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         boolean cut;
         boolean isConnectionDead;
         int pendingDrops;
+        long propagationDelayUs;
         long lastArrivalUs;
         /**
          * The number of times the link's simulated connection has been closed. Messages in flight when it closes are
@@ -62,9 +63,10 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
     private final SendListener<P> listener;
     private final int nodes;
     private final List<List<Link<P>>> links = new ArrayList<>();
+    private final List<SimUplink> uplinks = new ArrayList<>();
     private long sentMessages;
     private long sentBytes;
-    private long propagationDelayUs;
+
     private double bitFlipRate;
     private long bitFlipCount;
 
@@ -80,6 +82,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
                 row.add(new Link<>());
             }
             links.add(row);
+            uplinks.add(new SimUplink());
         }
     }
 
@@ -114,7 +117,16 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
 
     /** Sets a delay that all links have in addition to that of their {@link LinkFaults}. */
     public void setPropagationDelayUs(long delayUs) {
-        propagationDelayUs = delayUs;
+        links.forEach(row -> row.forEach(link -> link.propagationDelayUs = delayUs));
+    }
+
+    /** Sets the delay that distance adds to one link. */
+    public void setPropagationDelayUs(int from, int to, long delayUs) {
+        link(from, to).propagationDelayUs = delayUs;
+    }
+
+    public SimUplink uplink(int nodeId) {
+        return uplinks.get(nodeId - 1);
     }
 
     /**
@@ -263,8 +275,10 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
     private void scheduleDelivery(int from, int to, P packet) {
         Link<P> link = link(from, to);
         LinkFaults faults = link.faults;
-        long delayUs =
-                propagationDelayUs + faults.delayMinUs() + Simulation.sampleExponential(random, faults.delayMeanUs());
+        long delayUs = uplink(from).enqueue(packet.sizeBytes(), simulation.nowUs())
+                + link.propagationDelayUs
+                + faults.delayMinUs()
+                + Simulation.sampleExponential(random, faults.delayMeanUs());
         if (occursWithProbability(faults.longReorder())) {
             delayUs += 200_000 + random.nextLong(1 + random.nextLong(2_000_000));
         } else if (!occursWithProbability(faults.reorder())) {

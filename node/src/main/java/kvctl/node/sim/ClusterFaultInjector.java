@@ -112,6 +112,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
                 "links: a round trip takes " + swarm.roundTripMs() + " ms longer")) {
             network().setPropagationDelayUs(swarm.roundTripMs() * 1000L / 2);
         }
+        narrowUplinks(simulation.newRandom("uplinks"));
         RandomGenerator connections = simulation.newRandom("dead connections");
         chaos.injectPeriodically(connections, swarm.deadConnectionMs(), () -> newDeadConnectionFault(connections));
         new CancellationFaultGenerator(cluster).start(chaos);
@@ -495,5 +496,13 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
                 target -> target.trackOperationForCoverage(
                         Operation.TRANSFER,
                         target.adminClients.get(0).kv().admin().transferLeadershipAsync(group.groupId(), to)));
+    }
+
+    /** Gives each node an uplink of 1 to 32 Mbit/s in a quarter of the seeds. Its queue lengthens the round trips. */
+    private void narrowUplinks(RandomGenerator rates) {
+        if (chaos.registerPermanentFault(
+                Fault.Kind.LONG_RTT, rates.nextInt(4) == 0, "links: each node has a narrow uplink")) {
+            cluster.servers().forEach(server -> server.uplink().setRate(125_000L << rates.nextInt(6)));
+        }
     }
 }

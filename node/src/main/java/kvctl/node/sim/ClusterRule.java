@@ -32,6 +32,9 @@ public enum ClusterRule {
             "leaders leave slow disks and become balanced, lost replicas are replaced, and then nothing moves"),
     HARMLESS_PLACEMENT(
             "no automatic action lowers a group's safety, or makes it unavailable beyond a leadership transfer"),
+    STABLE_LEADERS("under steady conditions, leaders stop moving, whatever fills the links (HAZARDS M18)"),
+    NO_SLOWER_LEADER("an optional move of a leadership never makes commits much slower (HAZARDS M18)"),
+    EFFICIENT_COPY("a copy finishes, sends little more than its size, and delays requests only briefly (HAZARDS A14)"),
     NODE_INVARIANT("no check inside a node or a client fails");
 
     private final String description;

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs the whole-cluster simulation for one seed, in three phases. In the first, faults and configuration changes are
  * injected while clients send requests, and no invariant may be violated. In the second, only a majority of each group
- * is healed, and must make progress; runs with transactions omit it. In the third, all faults are removed: migrations must finish, replicas must converge, every client must get a response, and the history must be
+ * is healed, and must make progress under the same workload; runs with transactions omit it. In the third, all faults are removed: migrations must finish, replicas must converge, every client must get a response, and the history must be
  * linearizable.
  *
  * <p>A seed fully determines the run, so a failing seed is run a second time to record its trace.
@@ -35,6 +35,9 @@ public final class ClusterSimulationRun {
 
     /** Without zones, one in this many seeds has automatic placement. The others leave leaders where faults put them. */
     private static final int SEEDS_PER_PLACEMENT_RUN = 3;
+
+    /** One in this many seeds ends with a {@link CapacityScenario}, which needs a cluster with production limits. */
+    private static final int SEEDS_PER_CAPACITY_RUN = 10;
 
     private final RunOptions options;
     private final Simulation simulation;
@@ -122,6 +125,7 @@ public final class ClusterSimulationRun {
         this.cluster = new SimKvCluster(
                 simulation, topology.withPlacement(options.size().placement()), limits, true);
         this.placement = hasPlacement ? new PlacementChecker(cluster, limits) : null;
+        cluster.servers().forEach(server -> server.enableLeaderChallenges(SimServer.MIN_LATENCY_ROUND_MS));
         this.liveness = new LivenessChecker(cluster, limits);
         cluster.withClientTimeout(swarm.patienceMs());
         this.load = new SimWorkload(cluster, swarm.load())
@@ -205,6 +209,7 @@ public final class ClusterSimulationRun {
                 start();
                 cluster.runFor(swarm.chaosMs());
                 healAndVerify();
+                checkCapacity(rows > 0);
             });
         } catch (RuleViolationException e) {
             violation = e;
@@ -261,8 +266,22 @@ public final class ClusterSimulationRun {
         }
     }
 
+    private void checkCapacity(boolean isTraced) {
+        if (options.seed() % SEEDS_PER_CAPACITY_RUN == 0
+                && !options.txn()
+                && options.size().equals(ClusterSize.RANDOM)) {
+            cluster.nodeIds().forEach(cluster::crashNode);
+            CapacityChecker checker =
+                    new CapacityChecker(simulation, CapacityScenario.generate(simulation.newRandom("capacity")));
+            if (isTraced) {
+                checker.cluster().enableTraceRecording();
+            }
+            checker.run();
+        }
+    }
+
     private void healAndVerify() {
-        load.stop();
+        load.continueInBackground();
         if (sessions != null) {
             sessions.stop();
         }
@@ -275,6 +294,7 @@ public final class ClusterSimulationRun {
         if (hasLivenessPhase) {
             liveness.run(load.clients().get(0));
         }
+        load.stop();
         simulation.trace().addComment(simulation.nowUs(), () -> "all faults are healed");
         if (txnWorkload == null) {
             bursts.awaitExpiry(CONVERGENCE_TIMEOUT_MS);

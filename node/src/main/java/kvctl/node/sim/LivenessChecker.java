@@ -25,7 +25,10 @@ import org.jspecify.annotations.Nullable;
  * oracle is what a user sees: requests that succeed in time, events that arrive, and changes that finish.
  */
 final class LivenessChecker {
-    /** The time within which the README promises progress. */
+    /** The 20 s of the README, scaled like the election timeout, which is 500 ms on real nodes. */
+    private static final int PROMISED_MS = 20_000 * ClusterRunParameters.ELECTION_TIMEOUT_MS / 500;
+
+    /** The limit for changes and watches, for which no time is promised. */
     private static final int LIMIT_MS = 20_000;
 
     /** The number of consecutive rounds of requests that must succeed at normal speed. They span several elections. */
@@ -54,7 +57,9 @@ final class LivenessChecker {
     LivenessChecker(SimKvCluster cluster, SimLimits limits) {
         this.cluster = cluster;
         this.random = cluster.simulation().newRandom("liveness");
-        this.normalUs = 1000L * (ClusterRunParameters.ELECTION_TIMEOUT_MS + MAX_FLUSH_STEPS * limits.flushStepMs());
+        // The clients evict each other from a small session table, after which a write passes through the log twice.
+        int flushSteps = MAX_FLUSH_STEPS * (limits.hasSmallSessionTables() ? 2 : 1);
+        this.normalUs = 1000L * (ClusterRunParameters.ELECTION_TIMEOUT_MS + flushSteps * limits.flushStepMs());
     }
 
     /** Returns the kinds of the faults under which the cluster has passed all checks. */
@@ -70,7 +75,6 @@ final class LivenessChecker {
     void run(SimKvCluster.Client oldClient) {
         for (SimServer server : cluster.servers()) {
             server.disk().cancelPendingFailures();
-            server.enableLeaderChallenges(SimServer.MIN_LATENCY_ROUND_MS);
         }
         minority = new FaultyMinority(cluster, random, chooseFaultyNodes());
         cluster.simulation().trace().addComment(nowUs(), minority::toString);
@@ -201,7 +205,7 @@ final class LivenessChecker {
     private boolean awaitNormalSpeed(List<Probe> probes) {
         long rampEndUs = nowUs() + 1000L * minority.rampMs();
         List<Set<String>> slowByRound = new ArrayList<>();
-        return retry("normal speed", minority.rampMs() + LIMIT_MS + STEADY_ROUNDS * PAUSE_MS, () -> {
+        return retry("normal speed", minority.rampMs() + PROMISED_MS + STEADY_ROUNDS * PAUSE_MS, () -> {
             Map<String, CompletableFuture<?>> requests = new TreeMap<>();
             for (Probe probe : probes) {
                 findKeys(probe.nodeId()).forEach((group, key) -> {

@@ -34,6 +34,9 @@ final class PlacementChecker {
     /** Each node may be tried in this many recurrences of a fault. */
     private static final int MAX_TRIALS_PER_NODE = 3;
 
+    /** Both ends of a faulty link lose each leadership again, until their waits have doubled six times. A move and the takeover that undoes it may fall into different recurrences. */
+    private static final int MAX_TRIALS_PER_LINK = 2 * 2 * 7;
+
     private static final int IDLE_RECURRENCES = 2;
     private static final Pattern TRANSFER = Pattern.compile("n(\\d+) hands (\\w+) over to n(\\d+)");
     private static final Pattern CHALLENGE = Pattern.compile("n(\\d+) asks n(\\d+) to hand (\\w+) over");
@@ -138,7 +141,10 @@ final class PlacementChecker {
     private void repeatFaultUntilIdle() {
         int activeMs = POLL_INTERVAL_MS * (random.nextBoolean() ? 9 : 20);
         int inactiveMs = POLL_INTERVAL_MS * (random.nextBoolean() ? 18 : 30);
-        int remainingTrials = MAX_TRIALS_PER_NODE * cluster.nodeIds().size();
+        boolean isOnLink = faults.all().stream().anyMatch(fault -> fault.kind().isOnLink());
+        int remainingTrials = Math.max(
+                isOnLink ? MAX_TRIALS_PER_LINK : 0,
+                MAX_TRIALS_PER_NODE * cluster.nodeIds().size());
         for (int idleCycles = 0; idleCycles < IDLE_RECURRENCES; ) {
             long count = actionCount;
             faults.setRecurringFaultActive(true);

@@ -25,7 +25,9 @@ record PlacementOracle(SimKvCluster cluster, LastingFaultInjector faults) {
      */
     record Service(long currentReplicas, List<Integer> gatewayIds) {
         boolean isAtLeast(Service other) {
-            return currentReplicas >= other.currentReplicas && gatewayIds.containsAll(other.gatewayIds);
+            // Members come first, because progress is promised through them, and not through the other nodes.
+            return currentReplicas > other.currentReplicas
+                    || currentReplicas == other.currentReplicas && gatewayIds.containsAll(other.gatewayIds);
         }
     }
 

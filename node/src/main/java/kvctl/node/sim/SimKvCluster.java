@@ -30,6 +30,7 @@ import kvctl.raft.RaftStatus;
 import kvctl.sim.Fault;
 import kvctl.sim.LinkFaults;
 import kvctl.sim.SimNetwork;
+import kvctl.sim.SimUplink;
 import kvctl.sim.Simulation;
 import org.jspecify.annotations.Nullable;
 
@@ -129,6 +130,11 @@ public final class SimKvCluster {
             if (servers.containsKey(to)) {
                 network.send(from, to, envelope);
             }
+        }
+
+        @Override
+        public SimUplink uplink(int nodeId) {
+            return network.uplink(nodeId);
         }
 
         @Override
@@ -370,6 +376,7 @@ public final class SimKvCluster {
         laggingNode = null;
         network.setFaults(LinkFaults.NONE);
         network.setPropagationDelayUs(0);
+        servers.values().forEach(server -> server.uplink().setRate(0));
         network.healAll();
         servers.keySet().forEach(network::replaceDeadConnectionsFrom);
         clients.forEach(client -> {

@@ -32,6 +32,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Vitals;
 import kvctl.raft.Message;
 import kvctl.sim.SimProcess;
+import kvctl.sim.SimUplink;
 import kvctl.sim.Simulation;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
@@ -81,6 +82,8 @@ public final class SimServer extends SimProcess {
 
         /** Returns whether a real connection between the nodes would work. */
         boolean areConnected(int from, int to);
+
+        SimUplink uplink(int nodeId);
     }
 
     /** One in this many lookups in the tables is overtaken by a step of the background thread, if it has work. */
@@ -160,6 +163,10 @@ public final class SimServer extends SimProcess {
         topology = newTopology;
         self = newTopology.node(nodeId());
         layout = comparesLayouts ? InitialLayout.format(newTopology) : "";
+    }
+
+    SimUplink uplink() {
+        return sender.uplink(nodeId());
     }
 
     MemoryBudget memoryBudget() {

@@ -241,7 +241,7 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
 
                 @Override
                 public void answered(long correlationId, Response response) {
-                    server.runOnNetworkThread(() -> sendToClient(() -> listener.answered(correlationId, response)));
+                    server.runOnNetworkThread(() -> sendResponse(correlationId, response));
                 }
 
                 @Override
@@ -311,8 +311,7 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
                             () -> "n" + server.nodeId() + " > c" + clientId + " "
                                     + TraceFormatter.format(pending.request()) + ": "
                                     + TraceFormatter.format(response));
-            deliverViaFaultInjector(
-                    responsePath, () -> sendToClient(() -> listener.answered(pending.correlationId(), response)));
+            deliverViaFaultInjector(responsePath, () -> sendResponse(pending.correlationId(), response));
         }
 
         @Override
@@ -363,11 +362,21 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
             });
         }
 
+        private void sendResponse(long correlationId, Response response) {
+            int valueBytes = response instanceof Response.Value found ? found.value().length : 0;
+            sendToClient(FRAME_BYTES + valueBytes, () -> listener.answered(correlationId, response));
+        }
+
         private void sendToClient(Runnable arrival) {
+            sendToClient(FRAME_BYTES, arrival);
+        }
+
+        private void sendToClient(int bytes, Runnable arrival) {
             if (!trySendFrame(false)) {
                 return;
             }
-            toClientUs = Math.max(toClientUs, simulation.nowUs() + sampleDelayUs());
+            long queuedUs = server.uplink().enqueue(bytes, simulation.nowUs());
+            toClientUs = Math.max(toClientUs, simulation.nowUs() + queuedUs + sampleDelayUs());
             simulation.schedule(toClientUs - simulation.nowUs(), () -> {
                 if (!closed && !stopped && tryDeliverFrame(false)) {
                     runCallback(arrival);

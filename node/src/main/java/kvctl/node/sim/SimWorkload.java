@@ -29,6 +29,7 @@ public final class SimWorkload {
     private static final long MAX_SEARCH_STEPS = 3_000_000;
     private static final int MAX_UNKNOWN_WRITES_PER_KEY = 4;
     private static final int PROBE_INTERVAL_MS = 20;
+    private static final int BACKGROUND_THINK_MS = 100;
 
     /**
      * The parameters of the workload.
@@ -60,6 +61,7 @@ public final class SimWorkload {
     private int lastProcessId;
     private long lastSequence;
     private int round;
+    private boolean isInBackground;
     private long completedCount;
     private long unknownCount;
     private long failedCount;
@@ -139,22 +141,38 @@ public final class SimWorkload {
     }
 
     /**
+     * Continues at a low rate, which suits a long phase. The clients send no more direct reads, because a lease or a
+     * bound on staleness is not promised on a node whose clock is faulty.
+     */
+    void continueInBackground() {
+        isInBackground = true;
+        if (scans != null) {
+            scans.stop();
+        }
+    }
+
+    /**
      * Starts writing new keys to the shards whose migration a lagging node has missed, and reading each of them at that
      * node. The clients rarely do so in time, because many of their requests wait for the lagging node.
      */
     void startReadsAtFormerOwners() {
         int startRound = round;
         RandomGenerator probes = cluster.simulation().newRandom("former owners");
-        cluster.simulation().scheduleAtRandomIntervals(probes, PROBE_INTERVAL_MS, () -> startRound != round, () -> {
-            String key = "m" + probes.nextInt(Integer.MAX_VALUE);
-            if (directReads.hasLaggingNodeMissedMigration(key)) {
-                SimKvCluster.Client client = clients.get(probes.nextInt(clients.size()));
-                Runnable read = () -> directReads.sendRandomRead(client.clientId(), ++lastProcessId, key, () -> {});
-                // A read that starts at the instant at which the write ends would count as concurrent with it.
-                countOutcomeWhenComplete(sendAndRecord(FaultCoverage.Operation.PUT, client, ++lastProcessId, key))
-                        .thenRun(() -> cluster.simulation().schedule(1, read));
-            }
-        });
+        cluster.simulation()
+                .scheduleAtRandomIntervals(
+                        probes, PROBE_INTERVAL_MS, () -> startRound != round || isInBackground, () -> {
+                            String key = "m" + probes.nextInt(Integer.MAX_VALUE);
+                            if (directReads.hasLaggingNodeMissedMigration(key)) {
+                                SimKvCluster.Client client = clients.get(probes.nextInt(clients.size()));
+                                Runnable read = () ->
+                                        directReads.sendRandomRead(client.clientId(), ++lastProcessId, key, () -> {});
+                                // A read that starts at the instant at which the write ends would count as concurrent
+                                // with it.
+                                countOutcomeWhenComplete(sendAndRecord(
+                                                FaultCoverage.Operation.PUT, client, ++lastProcessId, key))
+                                        .thenRun(() -> cluster.simulation().schedule(1, read));
+                            }
+                        });
     }
 
     /** Stops sending new requests. Requests in flight still complete. */
@@ -171,7 +189,8 @@ public final class SimWorkload {
     }
 
     private void scheduleNextRequest(SimKvCluster.Client client, int process, int startRound) {
-        long thinkUs = Simulation.sampleExponential(random, options.thinkMs() * 1000);
+        long thinkUs = Simulation.sampleExponential(
+                random, (isInBackground ? (long) BACKGROUND_THINK_MS * options.clients() : options.thinkMs()) * 1000);
         cluster.simulation().schedule(thinkUs, () -> {
             if (startRound == round) {
                 sendNextRequest(client, process);
@@ -189,7 +208,7 @@ public final class SimWorkload {
                 isGet ? FaultCoverage.Operation.GET : isOverwrite ? randomWriteType() : FaultCoverage.Operation.APPEND;
         cluster.coverageTracker().operationStarted(operation);
         int startRound = round;
-        if (isGet && directReads != null && random.nextBoolean()) {
+        if (isGet && directReads != null && !isInBackground && random.nextBoolean()) {
             directReads.sendRandomRead(client.clientId(), process, key, () -> {
                 cluster.coverageTracker().operationFinished(operation);
                 scheduleNextRequest(client, process, startRound);

@@ -45,7 +45,7 @@ public final class SingleSeedRunner {
             FaultyReplicaTest.runSeed(seed);
             BadNodeScenarioTest.runForMutants();
             return null;
-        } catch (AssertionError | CompletionException violation) {
+        } catch (AssertionError | CompletionException | RuleViolationException violation) {
             return violation;
         }
     }

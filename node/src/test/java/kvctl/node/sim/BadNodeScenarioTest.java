@@ -19,6 +19,7 @@ import kvctl.protocol.Fault;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import kvctl.protocol.Shards;
 import kvctl.protocol.SlowNode;
 import kvctl.sim.LinkFaults;
 import kvctl.sim.Simulation;
@@ -44,6 +45,8 @@ public class BadNodeScenarioTest {
         new BadNodeScenarioTest().D12_leaderWithFullLogsDoesNotWaitForABadFollower("disk n3 slow 700ms");
         new BadNodeScenarioTest().M17_migrationLeavesASlowFollowerOfItsSource();
         new BadNodeScenarioTest().M17_noDiskIsSlowWhileAllChangeTogether();
+        new BadNodeScenarioTest().M17_leaderThatCannotReachALearnerIsReplaced();
+        new BadNodeScenarioTest().G13_clientLeavesTheSlowLeaderOfAShardsFormerGroup();
     }
 
     private void start(String yaml) {
@@ -58,11 +61,8 @@ public class BadNodeScenarioTest {
     /** Starts three nodes, of which n1 is the pinned leader of the only data group and of the controller. */
     private void startWithLeaderN1() {
         start("nodes: 3\ngroups: 1");
-        for (int groupId : List.of(0, 1)) {
-            cluster.await(admin.admin().transferLeadershipAsync(groupId, 1), PROMISED_MS);
-            cluster.await("the transfer", () -> cluster.leaderId(groupId) == 1, PROMISED_MS);
-            cluster.await(admin.admin().transferLeadershipAsync(groupId, 0), PROMISED_MS);
-        }
+        pin(0, 1);
+        pin(1, 1);
         cluster.runFor(PROMISED_MS);
     }
 
@@ -251,6 +251,177 @@ public class BadNodeScenarioTest {
         cluster.runFor(5_000);
 
         assertThat(cluster.shardMap().moves()).isZero();
+    }
+
+    private void pin(int groupId, int nodeId) {
+        cluster.await(admin.admin().transferLeadershipAsync(groupId, nodeId), PROMISED_MS);
+        cluster.await("the transfer", () -> cluster.leaderId(groupId) == nodeId, PROMISED_MS);
+        cluster.await(admin.admin().transferLeadershipAsync(groupId, 0), PROMISED_MS);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 5})
+    void M18_distantPairGetsNoLeadership(int groups) {
+        start(
+                "nodes: {n1: {host: a}, n2: {host: b}, n3: {host: c}, n4: {host: d}, n5: {host: e}}\nreplicas: 5\ngroups: "
+                        + groups);
+        IntStream.rangeClosed(1, groups)
+                .forEach(id -> cluster.await(admin.admin().transferLeadershipAsync(id, 1), PROMISED_MS));
+        for (int from : cluster.nodeIds()) {
+            cluster.nodeIds()
+                    .forEach(to -> cluster.network()
+                            .setPropagationDelayUs(from, to, (from > 3) != (to > 3) ? 35_000 : from > 3 ? 0 : 10_000));
+        }
+        writeFor(admin, 2 * PROMISED_MS);
+        assertThat(IntStream.rangeClosed(1, groups).map(cluster::leaderId))
+                .as("%s", log)
+                .doesNotContain(4, 5);
+    }
+
+    @Test
+    void M18_slownessThatFollowsTheLeaderStopsTheMovesButANewFaultDoesNot() {
+        startWithLeaderN1();
+        long term = terms().get(1);
+        for (int step = 0; step < 600; step++) {
+            delayOnlyLeader(60);
+            cluster.runFor(100);
+        }
+        int leaderId = cluster.leaderId(1);
+        assertThat(terms().get(1)).isEqualTo(term + 2);
+        assertThat(cluster.server(leaderId).core().placementTasks())
+                .anyMatch(task -> task.activity().equals("keeping a slow leader"));
+
+        delayOnlyLeader(300);
+        cluster.await("a takeover", () -> cluster.leaderId(1) != leaderId, PROMISED_MS);
+    }
+
+    @Test
+    void M18_takeoversThatHelpAreNeverDelayed() {
+        startWithLeaderN1();
+        for (int i = 0; i < 5; i++) {
+            delayOnlyLeader(60);
+            cluster.runFor(PROMISED_MS);
+            assertNormalSpeed(admin);
+        }
+    }
+
+    private void delayOnlyLeader(int ms) {
+        int leaderId = cluster.leaderId(1);
+        for (int from : cluster.nodeIds()) {
+            cluster.nodeIds()
+                    .forEach(
+                            to -> cluster.network().setPropagationDelayUs(from, to, from == leaderId ? 1000L * ms : 0));
+        }
+    }
+
+    @Test
+    void M18_brokenLinkToOneFollowerRestartsNoSnapshot() {
+        start("nodes: 4\ngroups: {g1: [n1, n2, n3]}\nnode: {snapshot: {entries: 20}}");
+        pin(1, 1);
+        IntStream.range(0, 1_500)
+                .forEach(i -> cluster.await(admin.putAsync(toLatin1Bytes("key" + i), new byte[2_000]), PROMISED_MS));
+        cluster.server(1).uplink().setRate(125_000);
+        SimAdmin.reconfigure(
+                cluster, new Change.Place(List.of(new Change.Placed("g1", cluster.nodeIds()))), PROMISED_MS);
+        inject("cut n1-n2");
+        cluster.runFor(PROMISED_MS);
+        assertThat(cluster.leaderId(1)).isEqualTo(1);
+        SimAdmin.awaitDesiredMembership(cluster, PROMISED_MS);
+        cluster.await("a takeover", () -> cluster.leaderId(1) > 2, PROMISED_MS);
+    }
+
+    @Test
+    void M17_leaderThatCannotReachALearnerIsReplaced() {
+        start("nodes: 4\ncontroller: [n2]\ngroups: {g1: [n1, n2, n3], g2: [n1, n2, n4]}");
+        pin(1, 1);
+        pin(2, 1);
+        inject("cut n1-n4");
+        SimAdmin.reconfigure(
+                cluster, new Change.Place(List.of(new Change.Placed("g1", cluster.nodeIds()))), PROMISED_MS);
+        SimAdmin.awaitDesiredMembership(cluster, 2 * PROMISED_MS);
+    }
+
+    @Test
+    void A14_valuesThatTakeSecondsReachANarrowFollowerOnce() {
+        cluster = new SimKvCluster(
+                        new Simulation(1),
+                        Topology.parse(
+                                "sim",
+                                "nodes: 2\ncontroller: [n1]\ngroups: {g1: [n1]}\nnode: {snapshot: {entries: 10}}"),
+                        false)
+                .startAllNodes();
+        admin = cluster.newClient().kv();
+        IntStream.range(0, 20)
+                .forEach(i -> cluster.await(admin.putAsync(toLatin1Bytes("key" + i), new byte[200_000]), PROMISED_MS));
+        cluster.server(1).uplink().setRate(125_000);
+        SimAdmin.reconfigure(cluster, new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2)))), PROMISED_MS);
+        SimAdmin.awaitDesiredMembership(cluster, 2 * PROMISED_MS);
+        assertThat(cluster.server(1).uplink().sentBytes()).isBetween(4_000_000L, 4_500_000L);
+    }
+
+    @Test
+    void idleDiskIsMeasuredAgainIfItWasAlmostSlow() {
+        startWithLeaderN1();
+        cluster.server(3).setMinSyncMs(45);
+        cluster.network().setPropagationDelayUs(4_000);
+        writeFor(admin, PROMISED_MS);
+        assertThat(slowNodesSeenByN2()).isNotEmpty();
+        cluster.server(3).setMinSyncMs(0);
+        cluster.runFor(PROMISED_MS);
+        assertThat(slowNodesSeenByN2()).isEmpty();
+    }
+
+    @Test
+    void G13_clientLeavesTheSlowLeaderOfAShardsFormerGroup() {
+        start("nodes: 3\nshards: 2\ncontroller: [n3]\ngroups: {g1: [n1, n2], g2: [n2]}\nmove_leaders: false");
+        pin(1, 1);
+        int shard = cluster.shardMap().shardGroups()[0] == 1 ? 0 : 1;
+        byte[] key = IntStream.range(0, 100)
+                .mapToObj(i -> toLatin1Bytes("k" + i))
+                .filter(each -> Shards.forKey(each, 2) == shard)
+                .findFirst()
+                .orElseThrow();
+        KvClient client = cluster.newColocatedClient(3).kv();
+        cluster.await(client.putAsync(key, key), PROMISED_MS);
+        SimAdmin.reconfigure(cluster, new Change.Move(shard, "g2"), PROMISED_MS);
+        SimAdmin.awaitMigrations(cluster, PROMISED_MS);
+        inject("delay n1-n3 300ms");
+        for (int i = 0; i < 5; i++) {
+            cluster.await(client.getAsync(key), i < 2 ? PROMISED_MS : 20);
+            cluster.runFor(2_000);
+        }
+    }
+
+    @Test
+    void memberCountsMoreThanANodeOutsideTheGroup() {
+        start("nodes: 4\ngroups: {g1: [n1, n2, n3]}");
+        pin(1, 3);
+        inject("drop n3-n2 80%; cut n1>n4");
+        cluster.runFor(PROMISED_MS);
+        assertNormalSpeed(cluster.newColocatedClient(2).kv());
+    }
+
+    @Test
+    void settingTurnsBalancingAndTakeoversOff() {
+        start("nodes: {n1: {host: a}, n2: {host: b}, n3: {host: c}}\ngroups: 3\nmove_leaders: false");
+        IntStream.rangeClosed(1, 3)
+                .forEach(id -> cluster.await(admin.admin().transferLeadershipAsync(id, 1), PROMISED_MS));
+        cluster.runFor(PROMISED_MS);
+        inject("delay n1-* 100ms");
+        cluster.runFor(PROMISED_MS);
+        assertThat(IntStream.rangeClosed(1, 3).map(cluster::leaderId)).containsOnly(1);
+        assertThat(slowNodesSeenByN2()).hasSize(1);
+    }
+
+    @Test
+    void M17_slowLeaderIsReplacedUnderLargeWrites() {
+        startWithLeaderN1();
+        inject("delay n1-* 300ms");
+        for (long elapsedMs = 0; elapsedMs < PROMISED_MS && cluster.leaderId(1) == 1; elapsedMs += 66) {
+            admin.putAsync(KEY, new byte[100_000]);
+            cluster.runFor(66);
+        }
+        assertThat(cluster.leaderId(1)).isNotEqualTo(1);
     }
 
     @Test

@@ -19,7 +19,6 @@ import kvctl.protocol.Change;
 import kvctl.protocol.Fault;
 import kvctl.protocol.PlacementTask;
 import kvctl.protocol.ShardMap;
-import kvctl.sim.LinkFaults;
 import kvctl.sim.Simulation;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -361,13 +360,12 @@ class PlacementScenarioTest {
         putKeys(300, 50_000);
         cluster.crashNode(3);
         cluster.await("a replacement", () -> cluster.shardMap().number() == 2, MINUTE_MS);
-        // Both links are slow, because otherwise n2 would take over and finish the copy.
-        List.of(1, 2).forEach(id -> cluster.network().setFaults(id, 4, new LinkFaults(900_000, 1, 0, 0, 0, 0, 0)));
+        cluster.server(1).uplink().setRate(250_000);
 
         cluster.runFor(40_000);
 
         assertThat(tasks()).singleElement().matches(task -> !task.isOverdue() && task.durationMs() > 35_000);
-        cluster.network().setFaults(LinkFaults.NONE);
+        cluster.server(1).uplink().setRate(0);
         awaitVoters(1, "1,2,4");
         assertThat(cluster.shardMap().number()).isEqualTo(2);
     }

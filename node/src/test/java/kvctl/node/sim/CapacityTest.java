@@ -1,0 +1,28 @@
+package kvctl.node.sim;
+
+import static org.assertj.core.api.Assertions.assertThatNoException;
+
+import java.util.List;
+import kvctl.node.sim.CapacityScenario.Job;
+import kvctl.sim.Simulation;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Tests copies and leaders on links with a limited rate. Every tenth seed of the cluster simulator adds a random case. */
+class CapacityTest {
+    private static void run(CapacityScenario scenario) {
+        assertThatNoException().isThrownBy(new CapacityChecker(new Simulation(1), scenario)::run);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void A14_noJobDisturbsAClusterWithLinksOfOneMegabit(Job job) {
+        run(new CapacityScenario(job, List.of(0, 0, 0, 0), 2, 0, 0, 125_000, 2_000, 4));
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"SNAPSHOT", "LOG_CATCH_UP", "MIGRATION"})
+    void A14_copiesOfLargeValuesTakeTurns(Job job) {
+        run(new CapacityScenario(job, List.of(0, 0, 0, 0), 3, 0, 0, 250_000, 50_000, 0));
+    }
+}
