@@ -1,0 +1,77 @@
+package kvctl.node.control;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.node.control.ControlMessage.Ping;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests the sizes and the turns that {@link CopyPacer} chooses on links with a given round trip and rate. */
+class CopyPacerTest {
+    private static final int PEER = 2;
+    private static final int OLD_PEER = 3;
+    private static final int MAX_BYTES = 1 << 20;
+
+    private final List<Ping> pings = new ArrayList<>();
+    private final CopyPacer pacer =
+            new CopyPacer((to, message) -> pings.add((Ping) message), id -> id != OLD_PEER, ms -> {});
+    private long nowMs;
+
+    private int pieceBytes() {
+        return Math.min(MAX_BYTES, pacer.maxPieceBytes(PEER, 1));
+    }
+
+    private void transfer(int pieces, int roundTripMs, int bytesPerMs) {
+        for (int i = 0; i < pieces; i++) {
+            int bytes = pieceBytes();
+            pacer.sendAndMeasure(PEER, bytes, () -> {});
+            for (int ms : new int[] {roundTripMs, bytes / bytesPerMs}) {
+                nowMs += ms;
+                pacer.setNowMs(nowMs);
+                pacer.onPingReply(PEER, pings.remove(0));
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 125, 25", "1, 2500, 25", "60, 1000, 60", "400, 1000, 100"})
+    void piecesFollowARateThatFalls(int roundTripMs, int bytesPerMs, int pieceMs) {
+        transfer(8, roundTripMs, 1_000_000);
+        assertThat(pieceBytes()).isEqualTo(MAX_BYTES);
+        transfer(1, roundTripMs, bytesPerMs);
+        assertThat(pieceBytes() / bytesPerMs).isEqualTo(pieceMs);
+    }
+
+    @Test
+    void briefStallDoesNotShrinkPieces() {
+        transfer(8, 1, 1_000_000);
+        transfer(2, 1, MAX_BYTES / 80);
+        assertThat(pieceBytes()).isEqualTo(MAX_BYTES);
+    }
+
+    @Test
+    void copiesAlternateAndOneThatHasEndedLosesItsPlace() {
+        transfer(3, 1, 125);
+        StringBuilder order = new StringBuilder();
+        for (int ms = 0; ms < 1_000; ms++) {
+            pacer.tick(++nowMs);
+            for (String copy : ms == 0 ? List.of("a", "ended", "b") : List.of("a", "b")) {
+                if (pacer.tryStartPiece(copy, PEER)) {
+                    pacer.chargePiece(PEER, pieceBytes());
+                    order.append(copy);
+                }
+            }
+        }
+        assertThat(order).matches("(ab){15,20}a?");
+    }
+
+    @Test
+    void peerThatAnswersNoPingsIsNotPaced() {
+        pacer.chargePiece(PEER, MAX_BYTES);
+        assertThat(pacer.tryStartPiece("copy", OLD_PEER)).isTrue();
+        assertThat(pacer.maxPieceBytes(OLD_PEER, 1)).isGreaterThan(MAX_BYTES);
+    }
+}
