@@ -138,7 +138,8 @@ public record NodeStatus(
      * @param role the replica's role, as returned by {@link Role#word}
      * @param term the replica's current Raft term
      * @param leaderId the id of the current term's leader, or 0 if unknown
-     * @param commitIndex the group's commit index, as far as this node knows it
+     * @param commitIndex the group's commit index, as far as this node knows it; it exceeds {@code lastLogIndex} only
+     *     if the replica has fallen behind
      * @param lastApplied the index of the last log entry that the replica has applied to its state machine
      * @param lastLogIndex the index of the last entry in the replica's log
      * @param firstLogIndex the first index in the log; earlier entries have been compacted

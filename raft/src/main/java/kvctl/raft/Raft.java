@@ -77,6 +77,8 @@ final class Raft {
      */
     private long leaderCommit;
 
+    private final CommitLagTracker commitLag = new CommitLagTracker();
+
     // Pending output for the next Ready: the state to persist and the messages to send in this event-loop iteration.
     private HardState savedHardState;
     private RaftStore.@Nullable LogStart newLogStart;
@@ -426,6 +428,7 @@ final class Raft {
             long conflictIndex = log.lastIndexWithTermAtMost(prevLogIndex, append.prevLogTerm());
             sendAppendEntriesReply(
                     from, false, log.lastIndex(), log.termAt(conflictIndex), conflictIndex, append.round());
+            commitLag.update(commitIndex, leaderCommit, nowMs, config);
             return;
         }
         for (Entry entry : append.entries()) {
@@ -438,6 +441,7 @@ final class Raft {
         }
         verifiedIndex = Math.max(verifiedIndex, lastNew);
         commitIndex = Math.max(commitIndex, Math.min(append.leaderCommit(), lastNew));
+        commitLag.update(commitIndex, leaderCommit, nowMs, config);
         acknowledgeEntries(from, append.round());
     }
 
@@ -703,6 +707,7 @@ final class Raft {
                 log.firstIndex(),
                 log.lastIndex(),
                 log.sizeBytes(),
+                commitIndex < leaderCommit && commitLag.isBehind(),
                 eligibility.isRecovering(),
                 leaderId == HardState.NO_NODE ? eligibility.divergentLeaderId() : HardState.NO_NODE,
                 log.members(),

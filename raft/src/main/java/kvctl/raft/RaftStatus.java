@@ -8,6 +8,7 @@ import java.util.List;
  * @param leaderId the node id of the current term's leader, or 0 if unknown
  * @param groupCommitIndex the group's highest commit index known to this replica; it exceeds {@code commitIndex} while
  *     the local log is missing committed entries
+ * @param behind true if the replica is missing committed entries, and not just for a moment under load
  * @param recovering true if the replica replicates entries but neither votes nor counts toward quorums (HAZARDS D4)
  * @param divergentLeaderId a past or present leader whose log conflicts with locally committed entries; 0 if there is
  *     none or the replica is following a leader (HAZARDS D20)
@@ -31,6 +32,7 @@ public record RaftStatus(
         long firstLogIndex,
         long lastLogIndex,
         long logBytes,
+        boolean behind,
         boolean recovering,
         int divergentLeaderId,
         Members members,

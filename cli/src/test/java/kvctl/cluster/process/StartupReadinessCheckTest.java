@@ -116,6 +116,16 @@ class StartupReadinessCheckTest {
     }
 
     @Test
+    void nodeThatIsBehindHasStartedButHasNotCaughtUp() {
+        addReplica("n2", "g1", "leader", 2);
+        replicasByNode.put(
+                "n1", List.of(new NodeStatus.Replica(1, "g1", "follower", 1, 2, 9, 1, 1, 1, 0, 0, List.of())));
+        assertThat(newCheckForStartedNodes("n1").groupsNotYetReady()).isEmpty();
+        assertThat(newCheckForStartedNodes("n1").haveStartedNodesCaughtUp()).isFalse();
+        assertThat(newCheckForStartedNodes("n2").haveStartedNodesCaughtUp()).isTrue();
+    }
+
+    @Test
     void delayFaultIsReportedOnlyAfterTimeout() {
         addReplica("n1", "g1", "candidate", 0).addReplica("n2", "g1", "leader", 2);
         FaultStatus delay = createFault("delay n1-n2 5s", new Fault.Delay(2, 1, 5_000, 0));

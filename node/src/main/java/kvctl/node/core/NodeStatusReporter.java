@@ -217,13 +217,18 @@ final class NodeStatusReporter {
                 ReplicaDiagnostics.reportedRole(status).word(),
                 status.currentTerm(),
                 status.leaderId(),
-                status.groupCommitIndex(),
+                reportedCommitIndex(status),
                 status.lastApplied(),
                 status.lastLogIndex(),
                 status.firstLogIndex(),
                 status.logBytes(),
                 keys,
                 peers);
+    }
+
+    /** Returns a commit index that exceeds the log only if the replica has fallen behind, as {@code ReplicaLag} expects. */
+    private static long reportedCommitIndex(RaftStatus status) {
+        return status.behind() ? status.groupCommitIndex() : Math.min(status.groupCommitIndex(), status.lastLogIndex());
     }
 
     /**

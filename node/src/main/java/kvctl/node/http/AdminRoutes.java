@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import kvctl.node.gateway.Gateway;
 import kvctl.node.gateway.NodeStatusProvider;
+import kvctl.node.health.ReplicaLag;
 import kvctl.node.server.HostMonitor;
 import kvctl.protocol.BuildInfo;
 import kvctl.protocol.NodeStatus;
@@ -186,10 +187,10 @@ final class AdminRoutes {
     }
 
     /**
-     * Returns the readiness response. The node is ready if it is a member, and each replica in use knows its leader
-     * and has applied nearly all committed entries.
+     * Returns the readiness response. The node is ready if it is a member, and each replica in use knows its leader,
+     * is not copying data, and has applied nearly all committed entries.
      */
-    private static HttpReply readinessResponse(NodeStatus status, ShardMap map) {
+    static HttpReply readinessResponse(NodeStatus status, ShardMap map) {
         List<String> problems = new ArrayList<>();
         if (map.nodes().stream().noneMatch(node -> node.nodeId() == status.nodeId())) {
             problems.add(status.name() + " is not a member of the cluster");
@@ -199,7 +200,7 @@ final class AdminRoutes {
                 problems.add(replica.group() + " has a log here that conflicts with its leader's");
             } else if (replica.leaderId() == 0) {
                 problems.add(replica.group() + " has no leader");
-            } else if (replica.is(Role.FORGETFUL)
+            } else if (ReplicaLag.isCopying(status, replica.groupId(), null)
                     || replica.commitIndex() - replica.lastApplied() > MAX_READY_LAG_ENTRIES) {
                 problems.add(replica.group() + " is catching up");
             }

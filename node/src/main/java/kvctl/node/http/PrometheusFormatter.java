@@ -11,6 +11,7 @@ import java.util.function.ToLongBiFunction;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.ReplicaLag;
 import kvctl.node.loop.NodeMetrics;
 import kvctl.node.loop.NodeMetrics.CountedEvent;
 import kvctl.node.server.HostMonitor.ResourceUsage;
@@ -229,16 +230,15 @@ final class PrometheusFormatter {
 
         /**
          * Returns whether the local replica must still copy its group's data before it is useful: it is recovering, is
-         * a learner or needs a snapshot.
+         * a learner, needs a snapshot or has fallen behind in the log.
          */
         boolean needsDataCopy(Replica local) {
-            Map<Integer, Replica> all = replicasByNodeId(local.groupId());
-            Integer leader = Voice.leader(all);
-            return local.is(Role.FORGETFUL)
-                    || local.is(Role.LEARNER)
-                    || local.is(Role.FOLLOWER)
-                            && leader != null
-                            && all.get(leader).owesSnapshot(status.nodeId());
+            Integer leaderId = Voice.leader(replicasByNodeId(local.groupId()));
+            NodeStatus leader = statuses().stream()
+                    .filter(node -> leaderId != null && node.nodeId() == leaderId)
+                    .findFirst()
+                    .orElse(null);
+            return local.is(Role.LEARNER) || ReplicaLag.isCopying(status, local.groupId(), leader);
         }
     }
 

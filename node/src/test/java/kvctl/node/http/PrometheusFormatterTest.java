@@ -121,6 +121,15 @@ final class PrometheusFormatterTest {
     }
 
     @Test
+    void followerThatIsBehindDoesNotCountTowardsFaultTolerance() {
+        NodeStatus.Replica replica = new NodeStatus.Replica(1, "g1", "follower", 7, 1, 99, 90, 90, 1, 0, 0, List.of());
+        NodeStatus behind = new NodeStatus(2, "n2", 1, 1, 1, 0, 0, STORE, List.of(replica), List.of());
+        assertThat(formatExampleMetrics(behind, nodeStatus(3, "follower", 1, List.of())))
+                .contains("kvctl_group_can_lose{group=\"g1\"} 0\n");
+        assertThat(formatExampleMetrics(behind)).contains("kvctl_group_can_lose{group=\"g1\"} -1\n");
+    }
+
+    @Test
     void fullFollowersDoNotCountTowardsFaultTolerance() {
         NodeStatus.Store full = new NodeStatus.Store(true, 1_000, 100, 0, 1, 2);
         NodeStatus[] followers = IntStream.of(2, 3)
@@ -148,7 +157,9 @@ final class PrometheusFormatterTest {
     }
 
     private static boolean isReportedAsCopyingData(String role, long matchIndex) {
-        NodeStatus local = nodeStatus(1, role, 2, List.of());
+        NodeStatus.Replica replica =
+                new NodeStatus.Replica(1, "g1", role, 7, 2, matchIndex, matchIndex, matchIndex, 1, 0, 0, List.of());
+        NodeStatus local = new NodeStatus(1, "n1", 1, 1, 1, 0, 0, STORE, List.of(replica), List.of());
         NodeStatus leader = nodeStatus(2, "leader", 2, List.of(new NodeStatus.Peer(1, matchIndex, true)));
         PrometheusFormatter.PeerInfo peerInfo =
                 new PrometheusFormatter.PeerInfo(null, List.of(leader), List.of(), List.of());

@@ -73,6 +73,9 @@ public final class NodeStartupCoordinator {
     /** The elapsed time at which all started nodes had first responded, or a negative value if they have not yet. */
     private long allRespondedAtMs = -1;
 
+    /** The elapsed time at which all started nodes first knew their leaders, or a negative value until then. */
+    private long leadersKnownAtMs = -1;
+
     private List<String> obstacles = List.of();
     private UserException readinessError;
 
@@ -234,10 +237,14 @@ public final class NodeStartupCoordinator {
         }
         StartupReadinessCheck readiness =
                 new StartupReadinessCheck(survey, map, Set.copyOf(startedNodeNames()), runningNodes(map));
-        if (readiness.groupsNotYetReady().isEmpty()) {
-            return true;
-        }
         long nowMs = progress.elapsedMs();
+        if (readiness.groupsNotYetReady().isEmpty()) {
+            // Wait for a short backlog, so that the next command finds a healthy cluster. A long copy continues
+            // unattended.
+            leadersKnownAtMs = leadersKnownAtMs < 0 ? nowMs : leadersKnownAtMs;
+            return readiness.haveStartedNodesCaughtUp()
+                    || nowMs > Math.min(waitMs, leadersKnownAtMs + maxElectionTimeoutMs());
+        }
         allRespondedAtMs = allRespondedAtMs < 0 ? nowMs : allRespondedAtMs;
         if (topology.program() != null) {
             return nowMs - allRespondedAtMs > PROGRAM_ELECTION_WAIT_MS;

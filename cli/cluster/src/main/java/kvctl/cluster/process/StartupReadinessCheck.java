@@ -11,6 +11,7 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.NetworkPartitions;
 import kvctl.cluster.view.Survey;
 import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.ReplicaLag;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeStatus;
@@ -42,6 +43,12 @@ public record StartupReadinessCheck(Survey survey, ShardMap map, Set<String> sta
         return map.groups().stream()
                 .filter(group -> startedMembers(group).stream().anyMatch(node -> isReplicaNotReady(group, node)))
                 .toList();
+    }
+
+    boolean haveStartedNodesCaughtUp() {
+        return map.groups().stream()
+                .allMatch(group -> startedMembers(group).stream()
+                        .noneMatch(node -> ReplicaLag.isCopying(survey.answers().get(node), group.groupId(), null)));
     }
 
     private boolean isReplicaNotReady(ShardMap.Group group, String node) {

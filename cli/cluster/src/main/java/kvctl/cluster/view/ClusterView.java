@@ -12,9 +12,9 @@ import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
+import kvctl.node.health.ReplicaLag;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeStatus;
-import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
 import org.jspecify.annotations.Nullable;
@@ -271,7 +271,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
 
     /**
      * Returns true if every node responds, every group including the controller has a leader, and all replicas follow
-     * their leader without needing a snapshot or recovery. The released interfaces call this state healthy. Whether keys
+     * their leader and have caught up with it. The released interfaces call this state healthy. Whether keys
      * are available is a different question, which only a diagnosis answers.
      */
     public boolean isSettled() {
@@ -284,7 +284,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
             if (replica.lacksLeader()) {
                 return status.name() + " knows no leader of " + replica.group();
             }
-            if (replica.is(Role.FORGETFUL)) {
+            if (ReplicaLag.isCopying(status, replica.groupId(), null)) {
                 return status.name() + " is still copying " + replica.group() + " from the others";
             }
         }
@@ -318,8 +318,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                     return (node == null ? "node " + nodeId : node.info().name()) + " does not follow "
                             + leader.info().name() + " in " + group.name();
                 }
-                if (replica.is(Role.FORGETFUL)
-                        || leader.replica(group.groupId()).owesSnapshot(nodeId)) {
+                if (ReplicaLag.isCopying(node.status(), group.groupId(), leader.status())) {
                     return node.info().name() + " is still copying " + group.name() + " from the others";
                 }
             }

@@ -15,6 +15,7 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.health.Network;
+import kvctl.node.health.ReplicaLag;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -262,7 +263,8 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
         if (replica.leaderId() != leader.info().nodeId()) {
             return "it does not follow " + leader.info().name() + " in " + group.name();
         }
-        return isCaughtUp(leader, replica, nodeId) ? null : "it is still copying " + group.name();
+        boolean isCopying = ReplicaLag.isCopying(node.status(), group.groupId(), leader.status());
+        return !isCopying && isCaughtUp(leader, replica, nodeId) ? null : "it is still copying " + group.name();
     }
 
     /**

@@ -167,10 +167,18 @@ final class RollingRestart implements AutoCloseable {
             return blocker == null || down.contains(blocker.nodeId());
         });
         NodeRemovalSafetyCheck.BlockingNode blocker = check.findRestartBlocker(next.id(), down, losesDataOnStop);
-        if (blocker == null || proceedAnyway) {
+        if (blocker == null) {
             return;
         }
         String name = check.now().map().nodeName(blocker.nodeId());
+        if (proceedAnyway) {
+            // The user already knows of a fault or a stopped node, but may not know of a copy.
+            if (!wait.isBlocked() && check.now().upNodeCount() > 0) {
+                shell.printInfo(name + " is not ready: " + blocker.reason() + ". Writes may wait until " + next.name()
+                        + " is back.");
+            }
+            return;
+        }
         String suffix = ": " + blocker.reason() + ". " + next.name() + " was not restarted.";
         if (down.contains(blocker.nodeId())) {
             throw new UserException(ExitCode.UNSAFE, name + " is not running" + suffix, "kvctl start " + name);

@@ -278,7 +278,9 @@ final class DoctorChecks {
                 .toList();
         if (!unavailable.isEmpty()) {
             boolean mayWork = unavailable.stream()
-                    .allMatch(group -> group.state() == GroupDiagnosis.State.UNKNOWN && group.leaderId() != 0);
+                    .allMatch(group -> group.state() == GroupDiagnosis.State.UNKNOWN
+                            && group.leaderId() != 0
+                            && !group.waitsForCopy());
             addFinding(
                     mayWork ? WARNING : PROBLEM,
                     null,
@@ -371,6 +373,10 @@ final class DoctorChecks {
                 && view.detectQuorumLoss().hasNoAffectedGroups()
                 && (remedy == null || !local.wiped().isEmpty())) {
             return hintToSentence(possible.recoveryHint(local.cluster(), local.commandPrefix()));
+        }
+        if (groups.stream().allMatch(GroupDiagnosis::waitsForCopy)) {
+            return "Bring the missing nodes back, or wait for the copy with " + formatSuggestedCommand("wait writable")
+                    + ".";
         }
         if (groups.stream().allMatch(group -> group.state() == GroupDiagnosis.State.UNKNOWN)) {
             return "Resolve the findings on nodes and faults, and run this command again.";

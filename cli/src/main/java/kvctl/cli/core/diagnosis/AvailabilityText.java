@@ -45,9 +45,11 @@ final class AvailabilityText {
     /** Says which keys are available and how many more nodes may fail. */
     String describePresent() {
         String problems = describeProblems(false);
+        String copying = describeCopyingMembers(servers);
         return problems != null
                 ? problems
-                : "All keys are available" + describeTolerance() + "." + describeController();
+                : "All keys are available" + describeTolerance() + "." + (copying == null ? "" : " " + copying + ".")
+                        + describeController();
     }
 
     /** Says what a fault that has just been injected does to reads and writes. */
@@ -142,6 +144,9 @@ final class AvailabilityText {
             return "It is unknown whether requests" + forKeysOf(groups) + " succeed: " + unasked + "."
                     + (leaderless.isEmpty() ? " " + describeLeaders(groups) : "");
         }
+        if (groups.stream().allMatch(GroupDiagnosis::waitsForCopy)) {
+            return "Writes" + forKeysOf(groups) + " wait, because " + describeCopyingMembers(groups) + ".";
+        }
         String cause = " because of " + describeTimingFaults(groups) + ".";
         if (isPrediction) {
             return "Requests" + forKeysOf(groups) + " may be slow or fail" + cause;
@@ -170,6 +175,8 @@ final class AvailabilityText {
     String describeState(GroupDiagnosis group) {
         if (group.state() != State.UNKNOWN || !group.reportsRoles() || describeUnaskedMembers(List.of(group)) != null) {
             return group.state().word();
+        } else if (group.waitsForCopy()) {
+            return "catching up";
         } else if (group.leaderId() == 0) {
             return "no leader" + describeTimeWithoutLeader(List.of(group));
         }
@@ -210,6 +217,19 @@ final class AvailabilityText {
                         groups.stream().anyMatch(group -> group.members().contains(node.nodeId())))
                 .toList();
         return unasked.isEmpty() ? null : text.describeConditions(unasked);
+    }
+
+    /** Names the members that have not caught up, or returns null if there are none. */
+    @Nullable
+    String describeCopyingMembers(List<GroupDiagnosis> groups) {
+        List<Integer> ids = groups.stream()
+                .flatMap(group -> group.copying().stream())
+                .distinct()
+                .sorted()
+                .toList();
+        return ids.isEmpty()
+                ? null
+                : text.nodeNames(ids, "and") + (ids.size() == 1 ? " is" : " are") + " still copying data";
     }
 
     /** Names the faults that change the timing of the groups' members. */

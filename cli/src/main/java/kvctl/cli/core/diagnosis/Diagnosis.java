@@ -508,6 +508,7 @@ public final class Diagnosis {
     private boolean acceptsWrites(GroupDiagnosis group) {
         return group.state() == GroupDiagnosis.State.AVAILABLE
                 || group.state() == GroupDiagnosis.State.UNKNOWN
+                        && !group.waitsForCopy()
                         && (group.leaderId() != 0 || !group.reportsRoles() && group.hasMajority())
                         && group.connected().stream()
                                 .allMatch(id -> reports.get(id).condition() == NodeCondition.UP);
@@ -570,6 +571,7 @@ public final class Diagnosis {
         Network repairedNetwork = network.withFaults(remaining);
         return broken.stream()
                 .map(group -> GroupDiagnosis.of(group.group(), repaired, repairedNetwork))
+                .filter(group -> !group.waitsForCopy())
                 .noneMatch(group ->
                         group.needsRepair() || group.state() == GroupDiagnosis.State.UNKNOWN && group.reportsRoles());
     }

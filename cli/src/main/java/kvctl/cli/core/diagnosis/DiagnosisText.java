@@ -110,6 +110,9 @@ public final class DiagnosisText {
     /** Continues a sentence on groups in the state {@code unknown} with the reason. */
     public String describeUncertainty(List<GroupDiagnosis> groups) {
         AvailabilityText text = new AvailabilityText(diagnosis, this);
+        if (groups.stream().allMatch(GroupDiagnosis::waitsForCopy)) {
+            return ": " + text.describeCopyingMembers(groups);
+        }
         String unasked = text.describeUnaskedMembers(groups);
         return unasked == null ? " because of " + text.describeTimingFaults(groups) : ": " + unasked;
     }

@@ -21,6 +21,8 @@ import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the output of {@code status}, mainly for nodes that are partitioned, down, full or wiped. */
 final class StatusOverviewCommandTest {
@@ -212,6 +214,52 @@ final class StatusOverviewCommandTest {
         assertThat(renderStatus(new ClusterView(map, nodes), OutputFormat.TABLE))
                 .endsWith("\ng1 can't move its replicas yet: n4, which should get a replica, does not respond. Start "
                         + "it, or leave out such nodes: kvctl rebalance --without n4\n");
+    }
+
+    /** Creates a view in which n1 leads with entries 50 to 99, n2 has all of them, and n3 reports the given indexes. */
+    private static ClusterView viewWithThirdReplica(long commit, long applied, long last, long match) {
+        List<NodeStatus.Peer> peers = List.of(new NodeStatus.Peer(2, 99, true), new NodeStatus.Peer(3, match, true));
+        List<NodeStatus.Replica> replicas = List.of(
+                new NodeStatus.Replica(1, "g1", "leader", 3, 1, 99, 99, 99, 50, 5, 2, peers),
+                new NodeStatus.Replica(1, "g1", "follower", 3, 1, 99, 99, 99, 50, 5, 2, List.of()),
+                new NodeStatus.Replica(1, "g1", "follower", 3, 1, commit, applied, last, 1, 5, 2, List.of()));
+        List<ClusterView.Node> nodes = new ArrayList<>();
+        for (ShardMap.Node node : NODES) {
+            List<NodeStatus.Replica> own = List.of(replicas.get(nodes.size()));
+            var status =
+                    new NodeStatus(node.nodeId(), node.name(), 40, 1, 1, 1, 1, FakeNode.STORE_STATUS, own, List.of());
+            nodes.add(new ClusterView.Node(node, status, null));
+        }
+        return new ClusterView(clusterView().map(), nodes);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "needs a snapshot, 99, 10, 10, 10, true",
+        "has a long log of an old term, 99, 10, 120, 0, true",
+        "is behind in the log, 99, 60, 60, 60, true",
+        "is busy, 60, 55, 60, 52, false",
+        "has not replied to a new leader yet, 99, 99, 99, 0, false"
+    })
+    void onlyReplicaThatHasCaughtUpCountsAsSpare(
+            String situation, long commit, long applied, long last, long match, boolean isCopying) {
+        ClusterView view = viewWithThirdReplica(commit, applied, last, match);
+        assertThat(renderStatus(view, OutputFormat.JSON))
+                .as(situation)
+                .contains("\"healthy\":" + !isCopying, "\"can_lose\":" + (isCopying ? 0 : 1));
+        assertThat(renderStatus(view, OutputFormat.TABLE))
+                .contains(isCopying ? "if n1 or n2 failed too. n3 is still copying data." : "if any one node failed.");
+    }
+
+    @Test
+    void writesWaitIfMajorityNeedsReplicaThatIsCopying() {
+        ClusterView all = viewWithThirdReplica(99, 10, 10, 10);
+        ClusterView view = new ClusterView(all.map(), List.of(all.node(1), all.node(3)));
+        assertThat(ClusterView.nodeNotReadyReason(all.node(3).status(), all.map()))
+                .contains("still copying g1");
+        assertThat(renderStatus(view, OutputFormat.TABLE))
+                .contains("Writes wait, because n3 is still copying data.", "(n3)");
+        assertThat(renderStatus(view, OutputFormat.JSON)).contains("\"can_lose\":-1", "\"writable\":false");
     }
 
     @Test

@@ -16,7 +16,8 @@ import kvctl.protocol.ShardMap;
  * @param leaderId the leader, or 0 if no replica that leads is connected to a majority
  * @param members the voting members. While replicas move, these differ from the nodes in the shard map.
  * @param connected the members that are connected to the leader, or to the best candidate
- * @param working the connected members that have space, and that no fault disrupts
+ * @param working the connected members that have space and have caught up, and that no fault disrupts
+ * @param copying the connected members that must copy data before they can acknowledge writes
  * @param margin the number of further members that may fail. If it is negative, that many must return.
  * @param critical the members whose failure alone would take the majority away
  */
@@ -28,6 +29,7 @@ public record GroupDiagnosis(
         List<Integer> members,
         List<Integer> connected,
         List<Integer> working,
+        List<Integer> copying,
         int margin,
         List<Integer> critical) {
     /** The size of the smallest group that tolerates the failure of one node. */
@@ -41,7 +43,7 @@ public record GroupDiagnosis(
         /** Too few of the connected members have space for writes. */
         FULL("full"),
         NO_MAJORITY("no majority"),
-        /** The majority depends on members that could not be asked, or that a fault disrupts, or that report no roles. */
+        /** The majority depends on members that could not be asked, are disrupted or copying, or report no roles. */
         UNKNOWN("unknown");
 
         private final String word;
@@ -107,6 +109,11 @@ public record GroupDiagnosis(
     /** Returns whether a majority of the members is known to be connected, whether or not it has space. */
     public boolean hasMajority() {
         return leaderId != 0 || connected.size() >= MajorityCalculation.majorityOf(members);
+    }
+
+    /** Returns whether writes wait until a member has caught up, which needs no repair. */
+    public boolean waitsForCopy() {
+        return state == State.UNKNOWN && certainty == Certainty.FULL && margin < 0 && !copying.isEmpty();
     }
 
     public String name() {

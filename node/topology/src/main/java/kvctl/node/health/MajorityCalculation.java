@@ -121,20 +121,24 @@ final class MajorityCalculation {
         boolean isLed = confirmed.size() >= quorum;
         List<Integer> connected = isLed ? confirmed : findBestElectorate(voters);
         List<Integer> writable = findWritable(connected);
+        List<Integer> copying = filter(writable, this::isCopying);
+        List<Integer> caughtUp = filter(writable, id -> !copying.contains(id));
         List<Integer> working = isLed
                 ? filter(
-                        writable,
+                        caughtUp,
                         id -> !network.effectBetween(claimedLeader, id).isAtLeast(FaultEffect.DISRUPTS))
-                : findLargestStar(writable, FaultEffect.DISRUPTS);
+                : findLargestStar(caughtUp, FaultEffect.DISRUPTS);
         boolean isUndecided = dependsOnNextLeader(isLed, voters, writable.size() >= quorum)
                 || dependsOnReplicaMove(connected, writable);
         Certainty certainty =
-                isUndecided ? Certainty.NONE : assessCertainty(isLed, writable.size() >= quorum ? writable : connected);
+                isUndecided ? Certainty.NONE : assessCertainty(isLed, writable.size() >= quorum ? caughtUp : connected);
         State state;
         if (certainty == Certainty.NO_ROLES || isUndecided) {
             state = State.UNKNOWN;
         } else if (writable.size() < quorum) {
             state = diagnoseOutage(connected);
+        } else if (caughtUp.size() < quorum) {
+            state = State.UNKNOWN;
         } else if (isLed) {
             state = certainty == Certainty.NONE ? State.UNKNOWN : State.AVAILABLE;
         } else {
@@ -152,7 +156,8 @@ final class MajorityCalculation {
                 members,
                 connected,
                 working,
-                isLed && writable.size() >= quorum ? Math.max(0, margin) : margin,
+                copying,
+                isLed && caughtUp.size() >= quorum ? Math.max(0, margin) : margin,
                 filter(working, id -> !hasMajority(without(working, id), without(electors, id))));
     }
 
@@ -197,6 +202,13 @@ final class MajorityCalculation {
                 .anyMatch(id -> majority.contains(id)
                         || replicas.containsKey(id)
                                 && network.connectedTo(id, majority).size() == majority.size());
+    }
+
+    private boolean isCopying(int id) {
+        NodeStatus status = reports.get(id).status();
+        NodeStatus leader =
+                claimedLeader == 0 ? null : reports.get(claimedLeader).status();
+        return status != null && id != claimedLeader && ReplicaLag.isCopying(status, group.groupId(), leader);
     }
 
     /** Returns whether the leader has recently heard from a member. An external program does not report that. */
