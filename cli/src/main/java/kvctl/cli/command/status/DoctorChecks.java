@@ -277,10 +277,7 @@ final class DoctorChecks {
                         && !lost.groups().contains(group.name()))
                 .toList();
         if (!unavailable.isEmpty()) {
-            boolean mayWork = unavailable.stream()
-                    .allMatch(group -> group.state() == GroupDiagnosis.State.UNKNOWN
-                            && group.leaderId() != 0
-                            && !group.waitsForCopy());
+            boolean mayWork = unavailable.stream().allMatch(DoctorChecks::mayAcceptWrites);
             addFinding(
                     mayWork ? WARNING : PROBLEM,
                     null,
@@ -321,6 +318,10 @@ final class DoctorChecks {
         }
         checkControllerSize(view.map());
         addOkResultIfNoFindings(text.availability());
+    }
+
+    private static boolean mayAcceptWrites(GroupDiagnosis group) {
+        return group.state() == GroupDiagnosis.State.UNKNOWN && group.leaderId() != 0 && !group.waitsForCopy();
     }
 
     private void checkUnusedReplicas(NodeStatus status, ShardMap map) {
