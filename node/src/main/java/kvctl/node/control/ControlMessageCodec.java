@@ -54,10 +54,7 @@ public final class ControlMessageCodec {
                 piece.chunk().write(out);
             }
         } else if (message instanceof ControlMessage.ShardChunkLimit limit) {
-            out.u8(CHUNK_LIMIT);
-            out.varint(limit.toGroupId());
-            out.varint(limit.maxBytes());
-            out.varint(limit.roundTripMs());
+            writeChunkLimit(out, limit);
         } else if (message instanceof ControlMessage.ShardMigrationReport arrived) {
             out.u8(ARRIVED);
             out.varint(arrived.shardId());
@@ -94,6 +91,13 @@ public final class ControlMessageCodec {
      * Writes a shard map update. While the desired membership is still the initial one, it uses the old message type,
      * which releases without membership changes can decode.
      */
+    private static void writeChunkLimit(BytesWriter out, ControlMessage.ShardChunkLimit limit) {
+        out.u8(CHUNK_LIMIT);
+        out.varint(limit.toGroupId());
+        out.varint(limit.maxBytes());
+        out.varint(limit.roundTripMs());
+    }
+
     private static void writeMapUpdate(BytesWriter out, ControlMessage.ShardMapUpdate update) {
         BytesWriter membership = new BytesWriter();
         update.roster().write(membership);

@@ -174,16 +174,24 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
         Integer lastId = leaderId == 0 ? null : lastLeaderIds.put(groupId, leaderId);
         if (lastId != null && lastId != leaderId) {
             backoffOf(groupId).onLeaderChanged(score(raft.replicaStatus(groupId), lastId, leaderId), nowMs);
-        } else if (lastId != null) {
+        } else if (lastId != null
+                && backoffOf(groupId).isOnTrial()
+                && findBetterScores(raft.replicaStatus(groupId)).isEmpty()) {
             backoffOf(groupId).update(comparison, leaderId, nowMs);
         }
     }
 
+    private List<LeaderScore> findBetterScores(RaftStatus status) {
+        return status.members().voterNodeIds().stream()
+                .map(id -> score(status, status.leaderId(), id))
+                .filter(LeaderScore::isBetter)
+                .toList();
+    }
+
     private void reportWait(RaftStatus status, long nowMs) {
         TakeoverBackoff backoff = backoffOf(status.groupId());
-        if (status.members().voterNodeIds().stream()
-                .map(id -> score(status, nodeId, id))
-                .anyMatch(score -> score.isBetter() && backoff.mustWait(score, nowMs))) {
+        if (backoff.isOnTrial()
+                && findBetterScores(status).stream().anyMatch(score -> backoff.mustWait(score, nowMs))) {
             tasks.add(new PlacementTask(
                     status.groupId(),
                     "keeping a slow leader",

@@ -28,6 +28,11 @@ public final class TakeoverBackoff {
         }
     }
 
+    /** Returns whether the last takeover has not been seen to help. */
+    public boolean isOnTrial() {
+        return expected != null;
+    }
+
     /** Ends the wait once the leader has been as fast as expected for a whole measurement. */
     public void update(LatencyComparison links, int leaderId, long nowMs) {
         if (expected != null

@@ -141,7 +141,7 @@ public final class SimWorkload {
     }
 
     /**
-     * Continues at a low rate, which suits a long phase. The clients send no more direct reads, because a lease or a
+     * Continues at a low rate, which suits a long phase. The clients stop sending direct reads, because a lease or a
      * bound on staleness is not promised on a node whose clock is faulty.
      */
     void continueInBackground() {

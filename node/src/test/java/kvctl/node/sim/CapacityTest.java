@@ -1,10 +1,12 @@
 package kvctl.node.sim;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatNoException;
 
 import java.util.List;
 import kvctl.node.sim.CapacityScenario.Job;
 import kvctl.sim.Simulation;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -24,5 +26,11 @@ class CapacityTest {
     @EnumSource(names = {"SNAPSHOT", "LOG_CATCH_UP", "MIGRATION"})
     void A14_copiesOfLargeValuesTakeTurns(Job job) {
         run(new CapacityScenario(job, List.of(0, 0, 0, 0), 3, 0, 0, 250_000, 50_000, 0));
+    }
+
+    /** A node of the smaller site seems better than the loaded leader, and the old leader then seems better again. */
+    @Test
+    void M18_leadershipDoesNotAlternateBetweenTwoSites() {
+        assertThat(ClusterSimulationRun.run(860).violation()).isNull();
     }
 }
