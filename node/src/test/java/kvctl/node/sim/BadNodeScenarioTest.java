@@ -47,6 +47,8 @@ public class BadNodeScenarioTest {
         new BadNodeScenarioTest().M17_noDiskIsSlowWhileAllChangeTogether();
         new BadNodeScenarioTest().M17_leaderThatCannotReachALearnerIsReplaced();
         new BadNodeScenarioTest().G13_clientLeavesTheSlowLeaderOfAShardsFormerGroup();
+        new BadNodeScenarioTest().M17_leaderThatCannotHandOverIsIgnored();
+        new BadNodeScenarioTest().M17_followerKeepsMeasuringWhileItsLeaderIsSilent();
     }
 
     private void start(String yaml) {
@@ -149,7 +151,10 @@ public class BadNodeScenarioTest {
     void M17_leaderThatCannotHandOverIsIgnored() {
         startWithLeaderN1();
         KvClient gateway = cluster.newColocatedClient(2).kv();
-        creep("delay n1-* DELAY", 12);
+        for (int step = 1; step <= 24; step++) {
+            inject("delay n1-* " + Math.min(4_000, 200 * step) + "ms");
+            writeFor(admin, 500);
+        }
         writeFor(gateway, PROMISED_MS - 12_000);
 
         assertNormalSpeed(gateway);
@@ -382,14 +387,32 @@ public class BadNodeScenarioTest {
                 .findFirst()
                 .orElseThrow();
         KvClient client = cluster.newColocatedClient(3).kv();
+        // A later handshake would deliver the new map.
+        cluster.nodeIds().forEach(id -> cluster.await(client.admin().statusAsync(id), PROMISED_MS));
         cluster.await(client.putAsync(key, key), PROMISED_MS);
+        inject("delay n1-n3 400ms");
+        // A node that falls silent would make the client refresh its map too.
+        for (int i = 0; i < 400; i++) {
+            cluster.simulation().schedule(100_000L * i, () -> client.admin().statusAsync(1));
+        }
+        cluster.runFor(5_000);
         SimAdmin.reconfigure(cluster, new Change.Move(shard, "g2"), PROMISED_MS);
         SimAdmin.awaitMigrations(cluster, PROMISED_MS);
-        inject("delay n1-n3 300ms");
+
         for (int i = 0; i < 5; i++) {
             cluster.await(client.getAsync(key), i < 2 ? PROMISED_MS : 20);
-            cluster.runFor(2_000);
+            cluster.runFor(4_000);
         }
+    }
+
+    /** The rounds are so short that the latest unanswered probe never looks slow by itself. */
+    @Test
+    void M17_followerKeepsMeasuringWhileItsLeaderIsSilent() {
+        startWithLeaderN1();
+        cluster.servers().forEach(server -> server.core().setLatencyRoundMs(SimServer.MIN_LATENCY_ROUND_MS));
+        cluster.network().cutLink(2, 1);
+        cluster.runFor(PROMISED_MS);
+        assertThat(cluster.leaderId(1)).isEqualTo(3);
     }
 
     @Test
