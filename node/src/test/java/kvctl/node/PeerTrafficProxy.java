@@ -233,7 +233,9 @@ final class PeerTrafficProxy implements AutoCloseable {
                 bytesRead.merge(from, (long) n, Long::sum);
                 if (link != null) {
                     bytesSent.get(link).addAndGet(n);
-                    buffer[n - 1] ^= (byte) (pendingBitFlips.remove(link) ? 4 : 0);
+                    // Heartbeats also flow in this direction, on the connection that the other peer has opened.
+                    boolean isOwnConnection = openConnections.get(link).contains(from);
+                    buffer[n - 1] ^= (byte) (isOwnConnection && pendingBitFlips.remove(link) ? 4 : 0);
                 }
                 out.write(buffer, 0, n);
             }
