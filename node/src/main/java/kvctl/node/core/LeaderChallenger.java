@@ -174,6 +174,11 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
         Integer lastId = leaderId == 0 ? null : lastLeaderIds.put(groupId, leaderId);
         if (lastId != null && lastId != leaderId) {
             backoffOf(groupId).onLeaderChanged(score(raft.replicaStatus(groupId), lastId, leaderId), nowMs);
+            // The successor may retry the old leader's other groups first, so that a lost message does not separate
+            // them.
+            challenges.values().stream()
+                    .filter(other -> leaderId != nodeId && other.leaderId == lastId && !other.hasRequested)
+                    .forEach(other -> other.nextRequestMs = Math.max(other.nextRequestMs, nowMs + timeoutMs));
         } else if (lastId != null
                 && backoffOf(groupId).isOnTrial()
                 && findBetterScores(raft.replicaStatus(groupId)).isEmpty()) {
