@@ -6,11 +6,12 @@ set -eu
 
 here=$(dirname "$0")
 client=$(mktemp)
-${KVCTL:-kvctl} bench --clients 4 --duration 1h --warmup 0 --keys 500 --prefix client: --timeout 30s -o json >"$client" &
+kv() { if [ -x "${KVCTL:-}" ]; then exec "$KVCTL" "$@"; else exec ${KVCTL:-kvctl} "$@"; fi; }
+kv bench --clients 4 --duration 1h --warmup 0 --keys 500 --prefix client: --timeout 30s -o json >"$client" &
 bench=$!
 trap 'kill $bench 2>/dev/null || true; rm -f "$client"' EXIT
 
-${KVCTL:-kvctl} -f "$here/scale-out.kv" "$@"
+(kv -f "$here/scale-out.kv" "$@")
 
 kill $bench
 wait $bench || true # On SIGTERM, bench prints its results and exits with code 143.

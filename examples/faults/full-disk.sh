@@ -13,7 +13,7 @@ fi
 KVCTL_HOME=$(mktemp -d)
 export KVCTL_HOME
 mount -t tmpfs -o size=256m none "$KVCTL_HOME"
-kv() { ${KVCTL:-kvctl} "$@"; }
+kv() { if [ -x "${KVCTL:-}" ]; then "$KVCTL" "$@"; else ${KVCTL:-kvctl} "$@"; fi; }
 trap 'kv cluster down --purge --yes >/dev/null || true; umount "$KVCTL_HOME"; rmdir "$KVCTL_HOME"' EXIT
 
 kv cluster up --nodes 3 --groups 1 --detach --wait 90s --base-port "${PORT:-7101}"

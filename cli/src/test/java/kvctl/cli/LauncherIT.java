@@ -6,6 +6,7 @@ import static kvctl.cli.BuildArtifacts.COMMAND;
 import static kvctl.cli.BuildArtifacts.JAR;
 import static kvctl.cli.BuildArtifacts.QUOTED_COMMAND;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -70,6 +71,7 @@ final class LauncherIT {
 
     @Test
     void dataCommandsLoadClassesFromCdsArchive() throws Exception {
+        assumeFalse(COMMAND.toString().contains(" "), "the JVM archives no classes from a path with a space");
         Map<String, String> verbose = Map.of("KVCTL_JAVA", JAVA, "KVCTL_JAVA_OPTS", "-Xlog:class+load");
         ProcessResult result = run(verbose, COMMAND.toString(), "get", "a");
         assertThat(result.out).contains("kvctl.cli.Main source: shared objects file");
