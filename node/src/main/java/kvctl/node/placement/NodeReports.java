@@ -222,8 +222,8 @@ final class NodeReports {
     }
 
     /** Returns the followers that could take over a group at once, and leave it at least as available as it is. */
-    List<Integer> findSuccessors(Leader leader) {
-        return leader.group().candidateIds().stream()
+    List<Integer> findSuccessors(Leader leader, List<Integer> candidateIds) {
+        return candidateIds.stream()
                 .filter(id -> isSettled(id) && isEligible(id))
                 .filter(id -> currentReport(id)
                         .readyGroupIds()

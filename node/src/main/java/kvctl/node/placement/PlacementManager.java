@@ -226,7 +226,9 @@ public final class PlacementManager {
         Transfer transfer = planBalancing(
                 map,
                 leaders,
-                leader -> reports.isSettled(leader.nodeId()) ? reports.findSuccessors(leader) : List.of());
+                leader -> reports.isSettled(leader.nodeId())
+                        ? reports.findSuccessors(leader, leader.group().candidateIds())
+                        : List.of());
         if (transfer != null) {
             startTransfer(map, leaders.get(transfer.groupId()), transfer, "to balance the leaders");
         }

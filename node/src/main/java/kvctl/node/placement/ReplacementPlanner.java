@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.IntPredicate;
+import java.util.stream.Stream;
 import kvctl.node.control.ControlMessage.LedGroup;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.placement.CopyTracker.Copy;
@@ -197,7 +198,12 @@ final class ReplacementPlanner {
     }
 
     private @Nullable HandOver planHandover(Leader leader, List<Integer> targetIds) {
-        return reports.findSuccessors(leader).stream()
+        // A repair is not optional, so it may also choose a voter that balancing would avoid.
+        List<Integer> voterIds =
+                filter(leader.group().voterIds(), leader.group().responsiveIds()::contains);
+        List<Integer> candidateIds = Stream.concat(leader.group().candidateIds().stream(), voterIds.stream())
+                .toList();
+        return reports.findSuccessors(leader, candidateIds).stream()
                 .filter(id -> !leader.group().isPinned()
                         && targetIds.stream().anyMatch(target -> reports.isLinked(id, target)))
                 .map(id -> new HandOver(new Transfer(leader.group().groupId(), leader.nodeId(), id)))

@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests automatic placement with the timing of real nodes. */
 @Tag("ci")
@@ -316,9 +317,10 @@ class PlacementScenarioTest {
         awaitVoters(1, "1,2,4");
     }
 
-    @Test
-    void leaderThatCannotReachTheOnlyTargetHandsOverForTheRepair() {
-        start(REPAIRABLE + "groups: {g1: [n1, n2, n3]}", 4, id -> "host: db" + id);
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void leaderThatCannotReachTheOnlyTargetHandsOverForTheRepair(boolean movesLeaders) {
+        start(REPAIRABLE + "groups: {g1: [n1, n2, n3]}\nmove_leaders: " + movesLeaders, 4, id -> "host: db" + id);
         transfer(ShardMap.CONTROLLER, 4);
         transfer(1, 1);
         cut(1, 4);
