@@ -35,6 +35,11 @@ public interface StateMachine {
         return 1;
     }
 
+    /** Returns whether a command is a piece of a bulk copy, of which the log retains less than of other commands. */
+    default boolean isBulkCopy(byte[] command) {
+        return false;
+    }
+
     /**
      * Opens an immutable point-in-time view of the state to send to a follower. This must be cheap. The caller closes
      * the view.
@@ -55,6 +60,11 @@ public interface StateMachine {
          * or null if the snapshot was open for too long and has expired (HAZARDS D16).
          */
         byte @Nullable [] read(int maxBytes);
+
+        /** Starts to fetch the next chunk, and returns whether {@link #read} can now run without waiting for a disk. */
+        default boolean prepareRead(int maxBytes) {
+            return true;
+        }
 
         /**
          * Retains entries that follow the snapshot and are about to be compacted from the log, so that the follower

@@ -5,6 +5,7 @@ import java.util.Map;
 import java.util.function.Function;
 import kvctl.raft.StateMachine;
 import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.RowCursor;
 import kvctl.storage.common.RowVisitor;
 import kvctl.storage.engine.Tombstone;
@@ -53,6 +54,10 @@ public final class GroupTables {
     /** Returns whether the current transaction should apply no further entries. */
     public boolean isTransactionFull() {
         return storage.isTransactionFull();
+    }
+
+    public boolean isDiskSlow() {
+        return storage.isDiskSlow();
     }
 
     public DiskWaitTimer startDiskWaitTimer() {
@@ -135,6 +140,17 @@ public final class GroupTables {
             } catch (RuntimeException e) {
                 throw storage.recordFatalFailure(e);
             }
+        }
+
+        /** Prepares a {@link #get}. */
+        public Prefetch prefetch(byte[] key) {
+            return storage.prefetchIfDiskIsSlow(() -> storage.stateStore().prefetch(resolveQualifiedName(), key));
+        }
+
+        /** Prepares a scan that starts at {@code from} (inclusive). */
+        public Prefetch prefetch(byte[] from, Prefetch.Range range) {
+            return storage.prefetchIfDiskIsSlow(
+                    () -> storage.stateStore().prefetch(resolveQualifiedName(), from, range));
         }
 
         /** Returns whether the row, or its absence, is known without reading the disk. */

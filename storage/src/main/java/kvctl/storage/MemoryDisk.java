@@ -16,9 +16,11 @@ import java.util.random.RandomGenerator;
 import kvctl.storage.common.CodeProbe;
 import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.common.DiskUsage;
+import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.RowCursor;
 import kvctl.storage.engine.EntryCursor;
 import kvctl.storage.engine.MemoryTablesView;
+import kvctl.storage.engine.SimulatedPrefetch;
 import kvctl.storage.engine.StorageEngine;
 import kvctl.storage.engine.Tombstone;
 import kvctl.storage.wal.MemoryWalSegments;
@@ -361,6 +363,21 @@ public final class MemoryDisk {
         @Override
         public long readWaitNs() {
             return readWaitNs;
+        }
+
+        @Override
+        public boolean isDiskSlow() {
+            return readLatencyNs > 0;
+        }
+
+        @Override
+        public Prefetch prefetch(String table, byte[] key) {
+            return new SimulatedPrefetch();
+        }
+
+        @Override
+        public Prefetch prefetch(String table, byte[] from, Prefetch.Range range) {
+            return new SimulatedPrefetch();
         }
 
         @Override

@@ -7,6 +7,7 @@ import java.util.List;
 import kvctl.raft.Entry;
 import kvctl.raft.StateMachine;
 import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.StorageException;
 import kvctl.storage.engine.StorageEngine;
 import kvctl.storage.wal.RecordCodec;
@@ -36,6 +37,7 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
     private int tableIndex;
     private byte[] from = EMPTY;
     private long rowCount;
+    private @Nullable Prefetch nextChunk;
     /**
      * The time since which the snapshot has been idle, or -1 if it was opened or read after the last call to
      * {@link #closeIfIdle}.
@@ -93,7 +95,20 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
         return chunkWriter.finishChunk();
     }
 
+    @Override
+    public boolean prepareRead(int maxBytes) {
+        if (closed || tableIndex == tables.size()) {
+            return true;
+        }
+        if (nextChunk == null) {
+            nextChunk = storage.prefetchIfDiskIsSlow(
+                    () -> view.prefetch(tables.get(tableIndex), from, Prefetch.Range.ofRows(EMPTY, maxBytes)));
+        }
+        return nextChunk.isDone();
+    }
+
     private void fillChunk(int maxBytes) {
+        nextChunk = null;
         chunkWriter.startChunk();
         DiskWaitTimer timer = storage.startDiskWaitTimer();
         while (tableIndex < tables.size()) {

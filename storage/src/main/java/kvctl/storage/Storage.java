@@ -14,6 +14,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import kvctl.platform.SystemRandom;
 import kvctl.raft.HardState;
 import kvctl.raft.Invariant;
@@ -23,6 +24,7 @@ import kvctl.raft.StateMachine;
 import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.common.DiskUsage;
 import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageException;
 import kvctl.storage.common.StorageIdentity;
@@ -386,6 +388,29 @@ public final class Storage implements RaftStore {
         checkNotFailed();
         try {
             return logs != null && logs.isWaitingForFlush() ? WritePressure.FULL : state.writePressure();
+        } catch (RuntimeException e) {
+            throw recordFatalFailure(e);
+        }
+    }
+
+    /** Returns whether reads are slow enough to be prefetched. Otherwise no request for a {@link Prefetch} has an effect. */
+    public boolean isDiskSlow() {
+        return engine.isDiskSlow();
+    }
+
+    /** Sets the task that any thread runs after it has completed a {@link Prefetch}. */
+    public void setPrefetchListener(Runnable listener) {
+        engine.setPrefetchListener(listener);
+    }
+
+    Prefetch prefetchIfDiskIsSlow(Supplier<Prefetch> start) {
+        if (!isDiskSlow()) {
+            return Prefetch.NONE;
+        }
+        checkNotFailed();
+        try {
+            state.updateLentMemory();
+            return start.get();
         } catch (RuntimeException e) {
             throw recordFatalFailure(e);
         }

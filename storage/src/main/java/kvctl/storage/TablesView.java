@@ -1,6 +1,7 @@
 package kvctl.storage;
 
 import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.RowVisitor;
 import kvctl.storage.engine.StorageEngine;
 
@@ -27,6 +28,11 @@ public final class TablesView implements AutoCloseable {
         } catch (RuntimeException e) {
             throw storage.recordFatalFailure(e);
         }
+    }
+
+    /** Prepares a {@link #scan}. */
+    public Prefetch prefetch(String table, byte[] from, Prefetch.Range range) {
+        return storage.prefetchIfDiskIsSlow(() -> view.prefetch(prefix + table, from, range));
     }
 
     public DiskWaitTimer startDiskWaitTimer() {

@@ -13,6 +13,11 @@ public interface RowCursor {
     /** Reads the value of the current row, which must not be deleted. */
     byte[] value();
 
+    /** Returns the length of {@link #value}, without reading it from the disk. */
+    default int valueLength() {
+        return value().length;
+    }
+
     /**
      * Returns whether the current row is a tombstone. A cursor does not skip tombstones, so that its caller can bound
      * the work that it spends on them.

@@ -109,6 +109,11 @@ public record StorageConfig(
         return cacheBytes * 3 / 4;
     }
 
+    /** Returns the memory that prefetched rows may borrow from the row cache. */
+    public long prefetchCacheBytes() {
+        return cacheBytes / 8;
+    }
+
     public long innerNodeCacheBytes() {
         return cacheBytes / 4 - pageCacheBytes();
     }

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.RowCursor;
 import org.jspecify.annotations.Nullable;
 
@@ -96,6 +97,11 @@ public final class MemoryTablesView implements StorageEngine.ReadView {
                     ? live
                     : saved;
         });
+    }
+
+    @Override
+    public Prefetch prefetch(String table, byte[] from, Prefetch.Range range) {
+        return new SimulatedPrefetch();
     }
 
     @Override

@@ -3,6 +3,7 @@ package kvctl.storage.engine;
 import java.util.List;
 import java.util.function.Consumer;
 import kvctl.storage.common.DiskUsage;
+import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.RowCursor;
 import kvctl.storage.common.RowVisitor;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +31,23 @@ public interface StorageEngine extends AutoCloseable {
 
     default void scan(String table, byte[] from, RowVisitor visitor) {
         openCursor(table, from).visitRemaining(visitor);
+    }
+
+    /** Returns whether recent reads were so slow that a {@link Prefetch} is worth its handoff between threads. */
+    boolean isDiskSlow();
+
+    /** Prepares a {@link #get}. */
+    Prefetch prefetch(String table, byte[] key);
+
+    /** Prepares a scan that starts at {@code from} (inclusive). */
+    Prefetch prefetch(String table, byte[] from, Prefetch.Range range);
+
+    /** Sets the task that any thread runs after it has completed a prefetch. */
+    default void setPrefetchListener(Runnable listener) {}
+
+    /** Returns the memory that prefetched rows use. */
+    default long prefetchedBytes() {
+        return 0;
     }
 
     /** Returns the total time that the reading thread has waited for the disk, including the reads of views. */
@@ -103,6 +121,9 @@ public interface StorageEngine extends AutoCloseable {
     interface ReadView extends AutoCloseable {
         /** Returns the length of the key's value in this view, or -1 if the row does not exist. */
         int valueLength(String table, byte[] key);
+
+        /** Prepares a scan that starts at {@code from} (inclusive). */
+        Prefetch prefetch(String table, byte[] from, Prefetch.Range range);
 
         /** Returns the sorted names of the tables in this view. */
         List<String> tableNames();

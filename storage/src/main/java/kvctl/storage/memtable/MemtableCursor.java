@@ -77,6 +77,11 @@ final class MemtableCursor implements RowCursor {
     }
 
     @Override
+    public int valueLength() {
+        return order <= 0 ? rows.valueLength(change) : older.valueLength();
+    }
+
+    @Override
     public boolean isDeleted() {
         return order <= 0 ? rows.valueLength(change) < 0 : older.isDeleted();
     }

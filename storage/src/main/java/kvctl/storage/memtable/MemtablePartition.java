@@ -90,7 +90,9 @@ final class MemtablePartition {
         }
         int end = sortedSize;
         for (int i = added.length - 1; i >= 0; i--) {
-            int position = lowerBound(added[i].key, end);
+            // Rows often arrive in key order, such as the tombstones of a shard.
+            boolean isLast = end == 0 || map.compareKeyTo(sorted[end - 1], added[i].key) < 0;
+            int position = isLast ? end : lowerBound(added[i].key, end);
             System.arraycopy(sorted, position, sorted, position + i + 1, end - position);
             sorted[position + i] = added[i].row;
             end = position;

@@ -13,6 +13,7 @@ import kvctl.raft.RaftStore.WritePressure;
 import kvctl.storage.common.BackgroundTask;
 import kvctl.storage.common.CodeProbe;
 import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.RowCursor;
 import kvctl.storage.common.RowVisitor;
 import kvctl.storage.common.StorageConfig;
@@ -51,6 +52,7 @@ public final class StateStore {
     private long fullMemtableBytes;
     private LongSupplier borrowedBytes = () -> 0;
     private long lentBytes;
+    private long prefetchLentBytes;
 
     /** An empty memtable that has been used before, or null. */
     private @Nullable Memtable spare;
@@ -115,16 +117,18 @@ public final class StateStore {
      * Resizes the memtables and the row cache if the lent memory has changed. The size at which {@link #commit} blocks
      * stays the same, so memtables that are now too large only cause write pressure until they have been flushed.
      */
-    private void updateLentMemory() {
+    public void updateLentMemory() {
         long bytes = Math.min(borrowedBytes.getAsLong(), config.lendableBytes());
-        if (bytes != lentBytes) {
+        long prefetchBytes = engine.prefetchedBytes() > 0 ? config.prefetchCacheBytes() : 0;
+        if (bytes != lentBytes || prefetchBytes != prefetchLentBytes) {
+            prefetchLentBytes = prefetchBytes;
             lentBytes = bytes;
             long memtablePart = config.memtablePartOf(bytes);
             StorageConfig reduced = config.withMemory(config.cacheBytes(), config.memtableBytes() - memtablePart);
             flushThresholdBytes = reduced.flushThresholdBytes();
             fullMemtableBytes = reduced.fullMemtableBytes();
             pool.trimTo(fullMemtableBytes - memtableBytes());
-            cache.resize(config.rowCacheBytes() - (bytes - memtablePart));
+            cache.resize(Math.max(0, config.rowCacheBytes() - (bytes - memtablePart) - prefetchBytes));
         }
     }
 
@@ -158,6 +162,16 @@ public final class StateStore {
     /** Returns whether a row can be read without the engine. */
     public boolean isInMemory(String table, byte[] key) {
         return findInMemory(table, key, RowMap.hash(table, key)) != null;
+    }
+
+    /** Prepares a {@link #get}, unless the row is in memory. */
+    public Prefetch prefetch(String table, byte[] key) {
+        return isInMemory(table, key) ? Prefetch.NONE : engine.prefetch(table, key);
+    }
+
+    /** Prepares a {@link #scan}. */
+    public Prefetch prefetch(String table, byte[] from, Prefetch.Range range) {
+        return engine.prefetch(table, from, range);
     }
 
     public DiskWaitTimer startDiskWaitTimer() {
@@ -329,7 +343,7 @@ public final class StateStore {
     }
 
     public long cacheBytes() {
-        return cache.sizeBytes();
+        return cache.sizeBytes() + engine.prefetchedBytes();
     }
 
     /** Returns the size of the active memtable and of the given number of the newest frozen ones. */

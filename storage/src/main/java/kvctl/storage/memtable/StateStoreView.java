@@ -2,6 +2,7 @@ package kvctl.storage.memtable;
 
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.RowCursor;
 import kvctl.storage.common.RowVisitor;
 import kvctl.storage.engine.StorageEngine;
@@ -78,6 +79,11 @@ final class StateStoreView implements StorageEngine.ReadView {
     @Override
     public RowCursor openCursor(String table, byte[] from) {
         return MemtableCursor.merge(correctedMemtables(table), table, from, engineView.openCursor(table, from));
+    }
+
+    @Override
+    public Prefetch prefetch(String table, byte[] from, Prefetch.Range range) {
+        return engineView.prefetch(table, from, range);
     }
 
     private List<Memtable> correctedMemtables(String table) {

@@ -92,9 +92,23 @@ final class PatriciaNode {
      * @return the length of the value, or -1 if the tree does not contain the key
      */
     static int findValue(XodusLogReader reader, long rootAddress, byte[] key) {
+        return findValue(reader, rootAddress, key, null);
+    }
+
+    /** Receives the first node of a lookup that is not cached, and the rest of the key. */
+    interface CacheMissListener {
+        void onCacheMiss(long address, byte[] keySuffix);
+    }
+
+    /** Looks up a key. If there is a listener, the lookup returns -1 instead of reading the disk. */
+    static int findValue(XodusLogReader reader, long rootAddress, byte[] key, @Nullable CacheMissListener listener) {
         long address = rootAddress;
         int matched = 0;
         while (address != NO_ADDRESS) {
+            if (listener != null && !reader.isRecordCached(address)) {
+                listener.onCacheMiss(address, Arrays.copyOfRange(key, matched, key.length));
+                return -1;
+            }
             int flags = openNode(reader, address);
             readRootFields(reader, flags);
             for (int rest = (flags & HAS_KEY_BIT) == 0 ? 0 : reader.readLength(); rest > 0; rest--) {
@@ -188,8 +202,12 @@ final class PatriciaNode {
 
     /** Reads the stored value, which the node must have. */
     byte[] readValue(XodusLogReader reader) {
-        reader.seek(valueAddress);
+        seekToValue(reader);
         return reader.readBytes(valueLength);
+    }
+
+    void seekToValue(XodusLogReader reader) {
+        reader.seekInRecord(address, valueAddress);
     }
 
     /** Replaces the value, or removes it if {@code value} is null. */

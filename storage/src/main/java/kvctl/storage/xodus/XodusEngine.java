@@ -23,13 +23,13 @@ import jetbrains.exodus.env.Cursor;
 import jetbrains.exodus.env.EnvironmentConfig;
 import jetbrains.exodus.env.Environments;
 import jetbrains.exodus.env.Store;
-import jetbrains.exodus.env.Transaction;
 import jetbrains.exodus.env.TreeRootEnvironment;
 import jetbrains.exodus.log.BlockByteIterator;
 import jetbrains.exodus.log.CompressedUnsignedLongByteIterable;
 import jetbrains.exodus.log.Log;
 import jetbrains.exodus.log.LogConfig;
 import kvctl.storage.common.DiskUsage;
+import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.RowCursor;
 import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageException;
@@ -77,8 +77,10 @@ public final class XodusEngine implements StorageEngine {
     /** The cursor with which the reading thread looks up keys. */
     private final XodusLogReader reader;
 
+    private final Prefetcher prefetcher;
+
     /** The read-only transaction of the reading thread, or null until the next read starts one. */
-    private @Nullable Transaction readTxn;
+    private @Nullable SharedTransaction readTxn;
 
     /** The tables opened in the current read transaction, by name. */
     private final Map<String, TableReader> tables = new HashMap<>();
@@ -97,7 +99,9 @@ public final class XodusEngine implements StorageEngine {
             EnvironmentConfig settings = createSettings();
             Log log = Environments.newLogInstance(LogConfig.create(files, files), settings);
             env = new TreeRootEnvironment(log, settings);
-            reader = new XodusLogReader(log, config.pageCacheBytes(), new InnerNodeCache(config.innerNodeCacheBytes()));
+            prefetcher = new Prefetcher(log, config.prefetchCacheBytes());
+            reader = new XodusLogReader(
+                    log, config.pageCacheBytes(), new InnerNodeCache(config.innerNodeCacheBytes()), prefetcher);
             cleaner = new XodusCleaner(env, files, this::scheduleCleaning);
             files.freeBytes(); // Creates the ballast file.
         } catch (RuntimeException e) {
@@ -162,22 +166,48 @@ public final class XodusEngine implements StorageEngine {
     }
 
     @Override
+    public boolean isDiskSlow() {
+        return prefetcher.latency().isSlow();
+    }
+
+    @Override
+    public Prefetch prefetch(String table, byte[] key) {
+        return translateErrors(() -> openTable(table).prefetch(key));
+    }
+
+    @Override
+    public Prefetch prefetch(String table, byte[] from, Prefetch.Range range) {
+        return translateErrors(() -> openTable(table).prefetch(from, range));
+    }
+
+    @Override
+    public void setPrefetchListener(Runnable listener) {
+        prefetcher.setListener(listener);
+    }
+
+    @Override
+    public long prefetchedBytes() {
+        return prefetcher.cache().sizeBytes();
+    }
+
+    @Override
     public long readWaitNs() {
         return reader.waitNs();
     }
 
     @Override
     public List<String> tableNames() {
-        return translateErrors(() -> env.getAllStoreNames(getOrBeginReadTransaction()));
+        return translateErrors(
+                () -> env.getAllStoreNames(getOrBeginReadTransaction().get()));
     }
 
     private TableReader openTable(String table) {
         return tables.computeIfAbsent(table, name -> new TableReader(getOrBeginReadTransaction(), name));
     }
 
-    private Transaction getOrBeginReadTransaction() {
+    private SharedTransaction getOrBeginReadTransaction() {
         if (readTxn == null) {
-            readTxn = env.beginReadonlyTransaction();
+            readTxn = new SharedTransaction(env.beginReadonlyTransaction());
         }
         return readTxn;
     }
@@ -190,7 +220,7 @@ public final class XodusEngine implements StorageEngine {
     public void refreshReadView() {
         tables.clear();
         if (readTxn != null) {
-            readTxn.abort();
+            readTxn.release();
             readTxn = null;
         }
     }
@@ -198,7 +228,7 @@ public final class XodusEngine implements StorageEngine {
     @Override
     public ReadView openView(String prefix) {
         openViewCount.incrementAndGet();
-        return new XodusReadView(env.beginReadonlyTransaction(), prefix);
+        return new XodusReadView(new SharedTransaction(env.beginReadonlyTransaction()), prefix);
     }
 
     @Override
@@ -229,6 +259,7 @@ public final class XodusEngine implements StorageEngine {
     public void close() {
         files.disableWritesIfFailed();
         try {
+            prefetcher.close();
             refreshReadView();
             env.close();
         } finally {
@@ -305,6 +336,7 @@ public final class XodusEngine implements StorageEngine {
 
     @Override
     public void runMaintenance(boolean isIdle) {
+        prefetcher.releaseMemoryIfIdle();
         runWithWriteLock(() -> {
             idleMaintenanceCalls = isIdle ? Math.min(IDLE_MAINTENANCE_CALLS, idleMaintenanceCalls + 1) : 0;
             cleaner.setLoad(idleMaintenanceCalls == IDLE_MAINTENANCE_CALLS, openViewCount.get() > 0);
@@ -374,17 +406,17 @@ public final class XodusEngine implements StorageEngine {
 
     /** One table in a read transaction. A table that does not exist has no rows. */
     private final class TableReader {
-        private final Transaction txn;
+        private final SharedTransaction txn;
         private final @Nullable Store store;
 
         /** The address of the root if the table is a Patricia tree, and otherwise no address. */
         private final long rootAddress;
 
-        TableReader(Transaction txn, String table) {
+        TableReader(SharedTransaction txn, String table) {
             this.txn = txn;
-            this.store = env.openStore(table, XodusTransaction.storeConfigFor(table), txn, false);
+            this.store = env.openStore(table, XodusTransaction.storeConfigFor(table), txn.get(), false);
             this.rootAddress = store != null && XodusTransaction.isPatriciaTree(table)
-                    ? TreeRootEnvironment.rootAddress(txn, store)
+                    ? TreeRootEnvironment.rootAddress(txn.get(), store)
                     : PatriciaNode.NO_ADDRESS;
         }
 
@@ -393,7 +425,7 @@ public final class XodusEngine implements StorageEngine {
                 int length = PatriciaNode.findValue(reader, rootAddress, key);
                 return length < 0 ? null : reader.readBytes(length);
             }
-            ByteIterable value = store == null ? null : store.get(txn, new ArrayByteIterable(key));
+            ByteIterable value = store == null ? null : store.get(txn.get(), new ArrayByteIterable(key));
             return value == null ? null : toByteArray(value);
         }
 
@@ -403,6 +435,22 @@ public final class XodusEngine implements StorageEngine {
             }
             byte[] value = get(key);
             return value == null ? -1 : value.length;
+        }
+
+        Prefetch prefetch(byte[] key) {
+            Prefetch[] result = {Prefetch.NONE};
+            PatriciaNode.findValue(
+                    reader,
+                    rootAddress,
+                    key,
+                    (address, keySuffix) -> result[0] = prefetcher.fetchValue(txn, address, keySuffix));
+            return result[0];
+        }
+
+        Prefetch prefetch(byte[] from, Prefetch.Range range) {
+            return rootAddress == PatriciaNode.NO_ADDRESS
+                    ? Prefetch.NONE
+                    : prefetcher.fetchRange(txn, rootAddress, from, range);
         }
 
         RowCursor openCursor(byte[] from) {
@@ -415,7 +463,7 @@ public final class XodusEngine implements StorageEngine {
         private Map.@Nullable Entry<byte[], byte[]> findNextInBTree(byte[] key, boolean isInclusive) {
             byte[] from = isInclusive ? key : Arrays.copyOf(key, key.length + 1);
             return translateErrors(() -> {
-                try (Cursor cursor = store.openCursor(txn)) {
+                try (Cursor cursor = store.openCursor(txn.get())) {
                     boolean isFound = from.length == 0
                             ? cursor.getNext()
                             : cursor.getSearchKeyRange(new ArrayByteIterable(from)) != null;
@@ -457,6 +505,11 @@ public final class XodusEngine implements StorageEngine {
         public byte[] value() {
             return translateErrors(() -> nodes.node().readValue(reader));
         }
+
+        @Override
+        public int valueLength() {
+            return nodes.node().valueLength();
+        }
     }
 
     private static byte[] toByteArray(ByteIterable source) {
@@ -485,17 +538,18 @@ public final class XodusEngine implements StorageEngine {
     }
 
     private final class XodusReadView implements ReadView {
-        private final Transaction txn;
+        private final SharedTransaction txn;
         private final String prefix;
+        private boolean isClosed;
 
-        XodusReadView(Transaction txn, String prefix) {
+        XodusReadView(SharedTransaction txn, String prefix) {
             this.txn = txn;
             this.prefix = prefix;
         }
 
         @Override
         public List<String> tableNames() {
-            List<String> result = new ArrayList<>(translateErrors(() -> env.getAllStoreNames(txn)));
+            List<String> result = new ArrayList<>(translateErrors(() -> env.getAllStoreNames(txn.get())));
             result.removeIf(name -> !name.startsWith(prefix));
             return result;
         }
@@ -511,9 +565,15 @@ public final class XodusEngine implements StorageEngine {
         }
 
         @Override
+        public Prefetch prefetch(String table, byte[] from, Prefetch.Range range) {
+            return translateErrors(() -> new TableReader(txn, table).prefetch(from, range));
+        }
+
+        @Override
         public void close() {
-            if (!txn.isFinished()) {
-                txn.abort();
+            if (!isClosed) {
+                isClosed = true;
+                txn.release();
                 openViewCount.decrementAndGet();
             }
         }

@@ -30,16 +30,24 @@ final class XodusLogReader {
     /** A reader that visits keys in order returns only to the pages on its current path. */
     private static final int DEFAULT_CACHED_PAGES = 32;
 
+    /** The pages that one system call reads once the reader has moved through consecutive ones. */
+    private static final int READ_AHEAD_PAGES = 16;
+
     private static final long NO_PAGE = -1;
 
     private final Log log;
     private final XodusLogFiles files;
     private final @Nullable InnerNodeCache innerNodes;
+    private final @Nullable Prefetcher prefetcher;
+
+    /** The size of the largest leaf that this reader adds to the {@link PrefetchCache} whole, or 0 if it adds nothing. */
+    private long maxKeptBytes;
 
     /** A direct-mapped cache of complete pages. Its arrays are allocated on their first use. */
     private final byte[][] pages;
 
     private final long[] pageAddresses;
+    private byte @Nullable [] readAheadBuffer;
     private long waitNs;
 
     /**
@@ -54,11 +62,19 @@ final class XodusLogReader {
     private long recordEnd;
 
     XodusLogReader(Log log) {
-        this(log, (long) DEFAULT_CACHED_PAGES * PAGE_BYTES, null);
+        this(log, (long) DEFAULT_CACHED_PAGES * PAGE_BYTES, null, null);
+    }
+
+    /** Creates a reader that leaves the records that it opens in the {@link PrefetchCache}. */
+    static XodusLogReader forPrefetch(Log log, Prefetcher prefetcher, boolean needsValues) {
+        XodusLogReader reader = new XodusLogReader(log, (long) DEFAULT_CACHED_PAGES * PAGE_BYTES, null, prefetcher);
+        reader.maxKeptBytes = needsValues ? prefetcher.cache().maxRecordBytes() : PrefetchCache.HEAD_BYTES;
+        return reader;
     }
 
     /** Creates a reader that keeps the inner nodes that it opens in the given cache, which no other reader may use. */
-    XodusLogReader(Log log, long pageCacheBytes, @Nullable InnerNodeCache innerNodes) {
+    XodusLogReader(Log log, long pageCacheBytes, @Nullable InnerNodeCache innerNodes, @Nullable Prefetcher prefetcher) {
+        this.prefetcher = prefetcher;
         this.pages = new byte[(int) (pageCacheBytes / PAGE_BYTES)][];
         this.pageAddresses = new long[pages.length];
         Arrays.fill(pageAddresses, NO_PAGE);
@@ -82,7 +98,8 @@ final class XodusLogReader {
 
     /** Reads the header of the record at an address, and returns its type. The cursor is then at the record's data. */
     int openRecord(long address) {
-        boolean isUncached = innerNodes != null && !moveWindowToCachedRecord(address);
+        boolean isUncached = innerNodes == null || !moveWindowToCachedRecord(address);
+        boolean isPrefetched = isUncached && moveWindowToPrefetchedRecord(address);
         position = address;
         int type = readByte() ^ HIGH_BIT;
         int dataLength = 0;
@@ -91,15 +108,53 @@ final class XodusLogReader {
             dataLength = readLength();
         }
         recordEnd = position + dataLength;
-        if (isUncached
-                && PatriciaNode.isInnerNodeType(type)
-                && recordEnd - address <= InnerNodeCache.MAX_RECORD_BYTES) {
-            long dataStart = position;
-            position = address;
-            innerNodes.add(address, readBytes((int) (recordEnd - address)));
-            position = dataStart;
+        long length = recordEnd - address;
+        boolean isSmallInnerNode = PatriciaNode.isInnerNodeType(type) && length <= InnerNodeCache.MAX_RECORD_BYTES;
+        if (innerNodes != null && isUncached && isSmallInnerNode) {
+            innerNodes.add(address, copyRecord(address, length));
+        } else if (maxKeptBytes > 0 && !isPrefetched) {
+            long keptBytes =
+                    isSmallInnerNode || length <= maxKeptBytes ? length : Math.min(length, PrefetchCache.HEAD_BYTES);
+            byte[] record = copyRecord(address, keptBytes);
+            prefetcher.cache().add(address, new PrefetchCache.Entry(record, keptBytes == length));
+            setWindow(record, 0, address, record.length);
         }
         return type;
+    }
+
+    private byte[] copyRecord(long address, long length) {
+        long dataStart = position;
+        position = address;
+        byte[] record = readBytes((int) length);
+        position = dataStart;
+        return record;
+    }
+
+    /** Returns whether the event loop's reader can read a whole record without the disk. */
+    boolean isRecordCached(long address) {
+        return moveWindowToCachedRecord(address) || moveWindowToPrefetchedRecord(address);
+    }
+
+    /** Moves to a position in a record that was opened earlier. */
+    void seekInRecord(long recordAddress, long newPosition) {
+        position = newPosition;
+        if (!isInWindow()) {
+            moveWindowToPrefetchedRecord(recordAddress);
+        }
+    }
+
+    /** Returns false unless the whole record has been prefetched. */
+    private boolean moveWindowToPrefetchedRecord(long address) {
+        PrefetchCache.Entry entry =
+                prefetcher == null ? null : prefetcher.cache().find(address);
+        if (entry != null) {
+            setWindow(entry.bytes(), 0, address, entry.bytes().length);
+        }
+        return entry != null && entry.isComplete();
+    }
+
+    private boolean isInWindow() {
+        return position >= windowStart && position < windowEnd;
     }
 
     /** Returns false if the record is not cached. The window is then not in the cache either, which may change. */
@@ -174,7 +229,7 @@ final class XodusLogReader {
         int copied = 0;
         while (copied < length) {
             int remaining = length - copied;
-            int count = length > MAX_CACHED_READ_BYTES && position % PAGE_BYTES == 0
+            int count = length > MAX_CACHED_READ_BYTES && position % PAGE_BYTES == 0 && !isInWindow()
                     ? readPages(position, target, targetOffset + copied, Math.min(remaining, MAX_DIRECT_READ_BYTES))
                     : 0;
             if (count == 0) {
@@ -187,13 +242,20 @@ final class XodusLogReader {
         }
     }
 
+    /** Brings the next bytes into the operating system's cache, and leaves the position undefined. */
+    void readAndDiscard(int length) {
+        for (long end = position + length; position < end; position = windowEnd) {
+            loadWindow();
+        }
+    }
+
     ExodusException newCorruptionError() {
         return new ExodusException("invalid record near address " + position);
     }
 
     /** Makes the window contain the current position, and returns the offset of that position in its array. */
     private int loadWindow() {
-        if (position < windowStart || position >= windowEnd) {
+        if (!isInWindow()) {
             long pageAddress = position & -PAGE_BYTES;
             setWindow(loadPage(pageAddress), 0, pageAddress, PAGE_BYTES);
         }
@@ -201,14 +263,46 @@ final class XodusLogReader {
     }
 
     private byte[] loadPage(long address) {
-        int slot = (int) (address / PAGE_BYTES % pages.length);
-        if (pageAddresses[slot] != address) {
-            pages[slot] = pages[slot] == null ? new byte[PAGE_BYTES] : pages[slot];
-            pageAddresses[slot] = NO_PAGE;
-            if (readPages(address, pages[slot], 0, PAGE_BYTES) == 0) {
+        if (!hasPage(address)
+                && hasPage(address - PAGE_BYTES)
+                && hasPage(address - 2L * PAGE_BYTES)
+                && hasPage(address - 3L * PAGE_BYTES)) {
+            readAhead(address);
+        }
+        if (!hasPage(address)) {
+            if (readPages(address, takeSlot(address), 0, PAGE_BYTES) == 0) {
                 return log.getCachedPage(address); // Xodus holds the incomplete last page.
             }
-            pageAddresses[slot] = address;
+            pageAddresses[slotOf(address)] = address;
+        }
+        return pages[slotOf(address)];
+    }
+
+    private void readAhead(long address) {
+        if (readAheadBuffer == null) {
+            readAheadBuffer = new byte[READ_AHEAD_PAGES * PAGE_BYTES];
+        }
+        int count = readPages(address, readAheadBuffer, 0, readAheadBuffer.length);
+        for (int offset = 0; offset < count; offset += PAGE_BYTES) {
+            System.arraycopy(readAheadBuffer, offset, takeSlot(address + offset), 0, PAGE_BYTES);
+            pageAddresses[slotOf(address + offset)] = address + offset;
+        }
+    }
+
+    private int slotOf(long address) {
+        return (int) (address / PAGE_BYTES % pages.length);
+    }
+
+    private boolean hasPage(long address) {
+        return address >= 0 && pageAddresses[slotOf(address)] == address;
+    }
+
+    /** Evicts the page whose slot an address needs, and returns the slot's array. */
+    private byte[] takeSlot(long address) {
+        int slot = slotOf(address);
+        pageAddresses[slot] = NO_PAGE;
+        if (pages[slot] == null) {
+            pages[slot] = new byte[PAGE_BYTES];
         }
         return pages[slot];
     }
@@ -216,7 +310,11 @@ final class XodusLogReader {
     private int readPages(long address, byte[] target, int offset, int maxBytes) {
         long startNs = System.nanoTime();
         int count = files.readCachePages(address, target, offset, maxBytes);
-        waitNs += System.nanoTime() - startNs;
+        long elapsedNs = System.nanoTime() - startNs;
+        waitNs += elapsedNs;
+        if (prefetcher != null && count > 0) {
+            prefetcher.latency().record(elapsedNs, count);
+        }
         return count;
     }
 }
