@@ -21,6 +21,9 @@ final class LinkEstimate {
     private static final int MAX_FAST_MS = 2;
     private static final int MIN_SATURATED_SAMPLES = 5;
 
+    /** The largest segment that TCP passes to a network interface or a traffic shaper. */
+    private static final int MAX_SEGMENT_BYTES = 64 << 10;
+
     private record Sample(long bytes, long ms) {}
 
     private @Nullable Sample best;
@@ -31,16 +34,21 @@ final class LinkEstimate {
     /** Records that the link has needed {@code transmissionMs} for a message, in addition to its round trip. */
     void record(long bytes, long transmissionMs, long sampledRoundTripMs) {
         // The minimum rises slowly, so that it follows a longer route but not a passing queue.
-        roundTripMs =
-                Math.min(sampledRoundTripMs, best == null ? Integer.MAX_VALUE : roundTripMs + roundTripMs / 8 + 1);
-        limitedSamples = transmissionMs > MAX_FAST_MS ? limitedSamples + 1 + bytes / (64 << 10) : 0;
-        Sample sample = new Sample(bytes, transmissionMs);
-        slowerSamples = transmissionMs < pieceMs() / 2 ? 0 : slowerSamples + 1;
-        if (best == null
-                || pieceBytes(sample, 1) >= pieceBytes(best, 1)
-                || slowerSamples >= MAX_SLOWER_SAMPLES
-                || transmissionMs > 4 * pieceMs()) {
-            best = sample;
+        boolean hasGap = transmissionMs > MAX_FAST_MS;
+        long riseMs = 1 + (hasGap ? roundTripMs / 8 : 0);
+        roundTripMs = best == null ? sampledRoundTripMs : Math.min(sampledRoundTripMs, roundTripMs + riseMs);
+        // TCP may send both pings in one segment with the piece. The transmission then appears as a longer round trip.
+        Sample atMost = new Sample(bytes, transmissionMs + sampledRoundTripMs - roundTripMs);
+        boolean isLimited = hasGap || atMost.ms > MAX_FAST_MS && !isFast();
+        limitedSamples = isLimited ? limitedSamples + 1 + bytes / (64 << 10) : 0;
+        boolean mayBeOneSegment = bytes <= MAX_SEGMENT_BYTES && !isFast();
+        long slowerMs = Math.max(transmissionMs, mayBeOneSegment ? Math.min(atMost.ms, 3 * pieceMs() / 2) : 0);
+        slowerSamples = atMost.ms < pieceMs() / 2 ? 0 : slowerSamples + (slowerMs < pieceMs() / 2 ? 0 : 1);
+        if (best == null || pieceBytes(atMost, 1) >= pieceBytes(best, 1)) {
+            best = atMost;
+            slowerSamples = 0;
+        } else if (slowerSamples >= MAX_SLOWER_SAMPLES || transmissionMs > 4 * pieceMs()) {
+            best = new Sample(bytes, slowerMs);
             slowerSamples = 0;
         }
     }
@@ -73,6 +81,11 @@ final class LinkEstimate {
     /** Returns whether pieces cross the link so quickly that they delay nothing. */
     boolean isFast() {
         return best != null && best.ms <= MAX_FAST_MS;
+    }
+
+    /** Returns whether the link is so fast and short that it does not determine the size of the pieces. */
+    boolean isLocal() {
+        return isFast() && best.bytes > 2 * MAX_SEGMENT_BYTES && roundTripMs < MIN_PIECE_MS / 2;
     }
 
     int roundTripMs() {
