@@ -22,12 +22,12 @@ import org.junit.jupiter.api.Test;
  */
 class HazardsTest {
     private static final Path HAZARDS_FILE = TestSources.PROJECT_ROOT.resolve("raft/HAZARDS.md");
-    private static final int EXPECTED_HAZARDS = 141;
+    private static final int EXPECTED_HAZARDS = 143;
     /**
      * The minimum number of rules in {@code HAZARDS.md} that have a test. This number must never be lowered, so that an
      * existing test cannot be replaced by a reason for having none.
      */
-    private static final int MIN_TESTED_HAZARDS = 118;
+    private static final int MIN_TESTED_HAZARDS = 120;
 
     private static final Pattern TABLE_ROW =
             Pattern.compile("^\\| ([A-Z]\\d+) \\| \\S[^|]* \\| ([^|]{20,}) \\|$", Pattern.MULTILINE);

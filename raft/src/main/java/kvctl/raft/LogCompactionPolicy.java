@@ -4,6 +4,12 @@ import java.util.function.LongSupplier;
 
 /** Decides how much of a replica's log to discard, from the log's size and its number of applied commands. */
 final class LogCompactionPolicy {
+    /**
+     * A bulk copy gets this fraction of the log. At its rate, the whole log would cover only a second of a follower's absence,
+     * but would keep its entries alive long enough to cause full garbage collections.
+     */
+    private static final int BULK_COPY_DIVISOR = 8;
+
     private final RaftLog log;
     private final StateMachine machine;
     private final RaftConfig.Limits limits;
@@ -11,6 +17,7 @@ final class LogCompactionPolicy {
     /** The number of commands in the entries after {@link #countedAfter} up to {@link #countedTo}. */
     private long appliedCommands;
 
+    private long bulkCopyBytes;
     private long countedAfter = -1;
     private long countedTo;
 
@@ -32,9 +39,11 @@ final class LogCompactionPolicy {
         long lastApplied = machine.lastApplied();
         countAppliedCommands(start, Math.min(lastApplied, log.lastIndex()));
         if (appliedCommands > limits.snapshotEntries()) {
-            return lastIndexBeforeRetained(start, lastApplied);
+            return lastIndexBeforeRetained(start, lastApplied, limits.snapshotBytes());
         }
-        long upTo = log.sizeBytes() > limits.snapshotBytes() ? lastIndexBeforeRetained(start, lastApplied) : start;
+        long maxCopyBytes = limits.snapshotBytes() / BULK_COPY_DIVISOR;
+        long maxBytes = bulkCopyBytes > maxCopyBytes ? maxCopyBytes : limits.snapshotBytes();
+        long upTo = log.sizeBytes() > maxBytes ? lastIndexBeforeRetained(start, lastApplied, maxBytes) : start;
         long shrunkUpTo = start;
         for (long bytes = log.sizeBytes(); bytes > targetBytes && shrunkUpTo < lastApplied; ) {
             bytes -= log.get(++shrunkUpTo).sizeBytes();
@@ -43,14 +52,14 @@ final class LogCompactionPolicy {
         return upTo == start ? start : Math.min(upTo, lastUnneededIndex.getAsLong());
     }
 
-    private long lastIndexBeforeRetained(long start, long lastApplied) {
+    private long lastIndexBeforeRetained(long start, long lastApplied, long maxBytes) {
         long upTo = lastApplied;
         long retainedCommands = 0;
         long retainedBytes = 0;
         while (upTo > start && retainedCommands < limits.retainedEntries()) {
             retainedCommands += countCommands(upTo);
             retainedBytes += log.get(upTo).sizeBytes();
-            if (retainedBytes > limits.snapshotBytes() / 2) {
+            if (retainedBytes > maxBytes / 2) {
                 break;
             }
             upTo--;
@@ -63,9 +72,14 @@ final class LogCompactionPolicy {
             countedAfter = start;
             countedTo = start;
             appliedCommands = 0;
+            bulkCopyBytes = 0;
         }
         while (countedTo < lastApplied) {
             appliedCommands += countCommands(++countedTo);
+            Entry entry = log.get(countedTo);
+            if (entry.kind() == Entry.EntryKind.COMMAND && machine.isBulkCopy(entry.command())) {
+                bulkCopyBytes += entry.sizeBytes();
+            }
         }
     }
 

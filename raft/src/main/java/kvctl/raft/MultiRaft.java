@@ -29,8 +29,8 @@ public final class MultiRaft {
     /** The limit on concurrent outgoing snapshots across all groups. Each one holds two chunks (HAZARDS A1). */
     private static final int MAX_OUTGOING_SNAPSHOTS = 4;
 
-    /** The minimum delay before a full store is asked again whether it can apply entries. */
-    private static final long APPLY_RETRY_MS = 2;
+    /** The delay before the store is asked again whether it can apply entries, or has fetched a snapshot chunk. */
+    private static final long STORE_RETRY_MS = 2;
 
     private final int nodeId;
     private final RaftStore store;
@@ -45,6 +45,8 @@ public final class MultiRaft {
 
     /** The time of the next attempt to apply entries, which is in the past unless the store is full. */
     private long nextApplyMs = Long.MIN_VALUE;
+
+    private long nextChunkRetryMs = Long.MAX_VALUE;
 
     /** Creates a node whose logs are limited only by the settings of each group. */
     public MultiRaft(int nodeId, RaftStore store, Outbox outbox) {
@@ -321,6 +323,7 @@ public final class MultiRaft {
     /** Fires due timers and sends the messages that do not depend on unsaved state. */
     public void tickAndCollectSaves(long nowMs) {
         saves.clear();
+        nextChunkRetryMs = Long.MAX_VALUE;
         for (Replica replica : replicas.values()) {
             replica.raft.tick(nowMs);
             replica.ready = replica.raft.collectReady(nowMs, outbox);
@@ -431,7 +434,7 @@ public final class MultiRaft {
             return;
         }
         if (isStoreFull()) {
-            nextApplyMs = nowMs + APPLY_RETRY_MS;
+            nextApplyMs = nowMs + STORE_RETRY_MS;
             return;
         }
         Collections.rotate(applying, -first);
@@ -453,7 +456,9 @@ public final class MultiRaft {
 
     private void sendSnapshotChunk(Replica replica, Ready.SnapshotChunkRequest request, long nowMs) {
         int to = request.to();
-        if (outbox.tryStartPiece(replica.groupId, to)) {
+        if (!replica.prepareSnapshotChunk(to, outbox)) {
+            nextChunkRetryMs = nowMs + STORE_RETRY_MS;
+        } else if (outbox.tryStartSnapshotChunk(replica.groupId, to)) {
             replica.raft.leaderState().progressOf(to).onSnapshotChunkSent(nowMs, request.round());
             Message chunk = mayReadSnapshot(replica, to) ? replica.nextSnapshotMessage(request, outbox) : null;
             if (chunk != null) {
@@ -471,7 +476,7 @@ public final class MultiRaft {
 
     /** Returns the time at which the next event-loop iteration must run if no input arrives. It may be in the past. */
     public long nextDeadlineMs() {
-        long deadlineMs = Long.MAX_VALUE;
+        long deadlineMs = nextChunkRetryMs;
         for (Replica replica : replicas.values()) {
             long replicaDeadlineMs = replica.hasPendingWork()
                     ? Long.MIN_VALUE

@@ -28,6 +28,11 @@ public interface Outbox {
         return true;
     }
 
+    /** Acts like {@link #tryStartPiece} for a snapshot, which may also have to yield to the node's clients. */
+    default boolean tryStartSnapshotChunk(int groupId, int to) {
+        return tryStartPiece(groupId, to);
+    }
+
     /** Accounts for a piece that is about to be sent. */
     default void chargePiece(int to, long bytes) {}
 

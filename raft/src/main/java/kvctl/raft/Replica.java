@@ -457,6 +457,16 @@ final class Replica {
         return hasOutgoingSnapshot(nodeId) && outgoingSnapshots.get(nodeId).holdsLargeRows();
     }
 
+    /** Returns false while the next chunk for a follower is being fetched from the disk. */
+    boolean prepareSnapshotChunk(int to, Outbox outbox) {
+        return !hasOutgoingSnapshot(to) || outgoingSnapshots.get(to).source.prepareRead(snapshotChunkBytes(to, outbox));
+    }
+
+    private int snapshotChunkBytes(int to, Outbox outbox) {
+        return outbox.pieceBytes(
+                to, config.limits().chunkBytes(), config.limits().maxChunkBytes());
+    }
+
     /** Returns the number of outgoing snapshot transfers that are not stuck. */
     long activeSnapshotTransferCount() {
         return outgoingSnapshots.values().stream()
@@ -470,8 +480,7 @@ final class Replica {
      */
     @Nullable
     Message nextSnapshotMessage(Ready.SnapshotChunkRequest request, Outbox outbox) {
-        int chunkBytes = outbox.pieceBytes(
-                request.to(), config.limits().chunkBytes(), config.limits().maxChunkBytes());
+        int chunkBytes = snapshotChunkBytes(request.to(), outbox);
         OutgoingSnapshot transfer = outgoingSnapshots.get(request.to());
         if (transfer == null || transfer.transferId != request.transferId()) {
             if (transfer != null) {

@@ -29,6 +29,9 @@ public final class CopyPacer {
     /** The longest time for which one piece holds up the other copies. */
     private static final int MAX_TURN_MS = 1_000;
 
+    /** The interval between the measurements of a local link. Each one wakes both event loops twice. */
+    private static final int LOCAL_MEASUREMENT_INTERVAL_MS = 100;
+
     private static final int RETRY_MS = 10;
 
     /** Pieces exceed their usual size only as far as a long round trip requires for 16 MiB per second. */
@@ -51,6 +54,7 @@ public final class CopyPacer {
         final LinkEstimate estimate = new LinkEstimate();
         final ArrayDeque<Measurement> measurements = new ArrayDeque<>();
         long usedMs;
+        long measuredMs;
     }
 
     private final ControlMessageSender sender;
@@ -58,10 +62,9 @@ public final class CopyPacer {
     private final LongConsumer onLinkFull;
     private final Map<Integer, Link> links = new TreeMap<>();
 
-    /** The copies that wait for their turn, in order. */
-    private final ArrayDeque<Object> waiting = new ArrayDeque<>();
+    private final TurnQueue waiting = new TurnQueue();
+    private final BackgroundBudget budget;
 
-    private boolean isTurnOffered;
     private long nextTurnMs = Long.MIN_VALUE;
     private long nextId;
     private long firstIdOfTurn;
@@ -74,7 +77,9 @@ public final class CopyPacer {
      * @param answersPings tests whether a peer's release allows its link to be measured
      * @param onLinkFull receives the time of each piece that fills a link, and so delays the node's other messages
      */
-    public CopyPacer(ControlMessageSender sender, IntPredicate answersPings, LongConsumer onLinkFull) {
+    public CopyPacer(
+            ControlMessageSender sender, IntPredicate answersPings, LongConsumer onLinkFull, BackgroundBudget budget) {
+        this.budget = budget;
         this.sender = sender;
         this.answersPings = answersPings;
         this.onLinkFull = onLinkFull;
@@ -88,10 +93,7 @@ public final class CopyPacer {
     /** Begins an iteration. A copy that has not used its turn in the previous one loses it. */
     public void tick(long newNowMs) {
         nowMs = newNowMs;
-        if (isTurnOffered) {
-            waiting.poll();
-        }
-        isTurnOffered = !waiting.isEmpty() && nowMs >= nextTurnMs;
+        waiting.beginIteration(nowMs >= nextTurnMs);
         if (!links.isEmpty()) {
             links.values().removeIf(link -> nowMs - link.usedMs > IDLE_MS);
         }
@@ -138,18 +140,16 @@ public final class CopyPacer {
      * @param copy a value that identifies the copy
      */
     public boolean tryStartPiece(Object copy, int to) {
-        if (!needsTurns(to)) {
-            return true;
-        }
-        if (!waiting.contains(copy)) {
-            waiting.add(copy);
-        }
-        if (nowMs < nextTurnMs || !copy.equals(waiting.peek())) {
-            return false;
-        }
-        waiting.remove();
-        isTurnOffered = false;
-        return true;
+        return !needsTurns(to) || waiting.tryTakeTurn(copy, nowMs >= nextTurnMs);
+    }
+
+    /** Acts like {@link #tryStartPiece} for a copy that yields to clients. On a fast link, the event loop is what limits it. */
+    public boolean tryStartBackgroundPiece(Object copy, int to) {
+        return needsTurns(to) ? tryStartPiece(copy, to) : budget.tryStartSlice(copy);
+    }
+
+    public BackgroundBudget budget() {
+        return budget;
     }
 
     private boolean needsTurns(int to) {
@@ -187,11 +187,15 @@ public final class CopyPacer {
         if (link != null && !link.measurements.isEmpty() && nowMs - link.measurements.getLast().sentMs > IDLE_MS) {
             link.measurements.clear();
         }
-        if (link == null || bytes < MIN_MEASURED_BYTES || link.measurements.size() >= MAX_MEASUREMENTS_PER_LINK) {
+        if (link == null
+                || bytes < MIN_MEASURED_BYTES
+                || link.measurements.size() >= MAX_MEASUREMENTS_PER_LINK
+                || link.estimate.isLocal() && nowMs - link.measuredMs < LOCAL_MEASUREMENT_INTERVAL_MS) {
             send.run();
             return;
         }
         long id = nextId++;
+        link.measuredMs = nowMs;
         link.measurements.add(new Measurement(id, bytes, nowMs));
         // A peer echoes the time in a ping, so that field can identify it.
         sender.send(to, new Ping(PING_ROUND, 2 * id, false));

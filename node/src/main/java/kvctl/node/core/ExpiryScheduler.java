@@ -4,6 +4,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntPredicate;
+import kvctl.node.control.BackgroundBudget;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardClocks;
 import kvctl.raft.CompletionCallback;
@@ -16,18 +17,17 @@ import org.jspecify.annotations.Nullable;
  */
 final class ExpiryScheduler {
     /**
-     * The maximum number of expired rows that one round of expiry entries deletes in a group. Each round is followed by
-     * a pause of {@link #MIN_PAUSE_MS}. If expired rows remain, the pause is as long as the round took, up to
-     * {@link #MAX_PAUSE_MS}, so that expiry does not starve clients (HAZARDS T3).
+     * The maximum number of expired rows that one round of expiry entries deletes in a group. If more remain, each further
+     * round is a slice of the {@link BackgroundBudget}, so that expiry does not starve clients (HAZARDS T3).
      */
     private static final int MAX_ROWS_PER_ROUND = 64;
 
-    private static final long MIN_PAUSE_MS = 5;
-
-    private static final long MAX_PAUSE_MS = 50;
+    /** The pause after a round that has failed or left no expired rows. Keys that expire meanwhile share one round. */
+    private static final long PAUSE_MS = 5;
 
     private final MultiRaft raft;
     private final ReplicaManager replicaManager;
+    private final BackgroundBudget budget;
     private final IntPredicate hasDiskSpace;
     private final Map<Integer, ExpiryRound> rounds = new HashMap<>();
     private long nextCheckMs = Long.MAX_VALUE;
@@ -37,10 +37,10 @@ final class ExpiryScheduler {
      */
     private boolean hasProposed;
 
-    /** Tracks a group's in-flight proposals of key expiry entries, and the duration of the last round of them. */
+    /** Tracks a group's in-flight proposals of key expiry entries. */
     private final class ExpiryRound implements CompletionCallback {
         int inFlight;
-        long startMs;
+        boolean hasFailed;
         long endMs = Long.MIN_VALUE;
 
         @Override
@@ -51,12 +51,8 @@ final class ExpiryScheduler {
 
         @Override
         public void onFailure(Failure reason) {
+            hasFailed = true;
             onSuccess(0, null);
-        }
-
-        long earliestNextStartMs(boolean hasBacklog) {
-            long pauseMs = hasBacklog && endMs > startMs ? Math.min(MAX_PAUSE_MS, endMs - startMs) : 0;
-            return endMs + Math.max(MIN_PAUSE_MS, pauseMs);
         }
     }
 
@@ -66,7 +62,8 @@ final class ExpiryScheduler {
      * @param hasDiskSpace tests whether a group that this node leads has the disk space to commit a small entry
      *     (HAZARDS D12)
      */
-    ExpiryScheduler(MultiRaft raft, ReplicaManager replicaManager, IntPredicate hasDiskSpace) {
+    ExpiryScheduler(MultiRaft raft, ReplicaManager replicaManager, BackgroundBudget budget, IntPredicate hasDiskSpace) {
+        this.budget = budget;
         this.hasDiskSpace = hasDiskSpace;
         this.raft = raft;
         this.replicaManager = replicaManager;
@@ -99,13 +96,16 @@ final class ExpiryScheduler {
         if (round.inFlight > 0) {
             return Long.MAX_VALUE;
         }
-        long atMs = dueMs > nowMs ? dueMs : round.earliestNextStartMs(clocks.hasExpiredRows());
+        boolean hasBacklog = !round.hasFailed && clocks.hasExpiredRows();
+        long atMs = dueMs > nowMs || hasBacklog ? dueMs : round.endMs + PAUSE_MS;
         if (atMs > nowMs) {
             return atMs;
+        } else if (hasBacklog && !budget.tryStartSlice(round)) {
+            return Long.MAX_VALUE;
         }
         List<Integer> dueShards = clocks.shardsDueForClockTick();
         round.inFlight = dueShards.size();
-        round.startMs = nowMs;
+        round.hasFailed = false;
         dueShards.forEach(shardId ->
                 proposeClockTick(groupId, shardId, Math.max(1, MAX_ROWS_PER_ROUND / dueShards.size()), round));
         return Long.MAX_VALUE;
@@ -172,7 +172,7 @@ final class ExpiryScheduler {
 
     private void proposeClockTickInRound(int groupId, int shardId) {
         ExpiryRound round = expiryRoundOf(groupId);
-        round.startMs = round.inFlight++ == 0 ? replicaManager.nowMs() : round.startMs;
+        round.inFlight++;
         proposeClockTick(groupId, shardId, 1, round);
     }
 

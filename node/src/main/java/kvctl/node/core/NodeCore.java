@@ -6,6 +6,7 @@ import java.util.SortedMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator.SplittableGenerator;
+import kvctl.node.control.BackgroundBudget;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.control.ControlMessageSender;
 import kvctl.node.control.CopyPacer;
@@ -51,6 +52,7 @@ public final class NodeCore {
     private final DataVersion dataVersion;
     private final VersionRecordingStore raftStore;
     private final MultiRaft raft;
+    private final BackgroundBudget budget = new BackgroundBudget(this::countClientOperations);
     private final CopyPacer pacer;
     private final ReplicaManager replicaManager;
     private final ShardMapCache mapCache;
@@ -178,7 +180,10 @@ public final class NodeCore {
         this.dataVersion = new DataVersion(storage.nodeMetadata());
         this.raftStore = new VersionRecordingStore(storage, dataVersion);
         this.pacer = new CopyPacer(
-                transport, id -> !transport.isOutdated(id, Feature.PLACEMENT_DETAILS.version(), false), load::markBusy);
+                transport,
+                id -> !transport.isOutdated(id, Feature.PLACEMENT_DETAILS.version(), false),
+                load::markBusy,
+                budget);
         this.raft = new MultiRaft(
                 nodeId, raftStore, new RaftOutbox(), dependencies.limits().fullLogBytes());
         this.replicaManager = new ReplicaManager(topology, self, raft, watermarks, dependencies);
@@ -195,9 +200,9 @@ public final class NodeCore {
         this.leaders = new LeaderTracker(self, raft, watermarks, mapCache::shardMap);
         this.reporter =
                 new NodeStatusReporter(dependencies, raft, replicaManager, migrator, leaders, this::placementTasks);
-        this.views = new ShardSnapshotRegistry(dependencies.random(), storage);
+        this.views = new ShardSnapshotRegistry(dependencies.random(), storage, budget);
         LocalGroups groups = new LocalGroups(raft, replicaManager, leaders, reporter, mapCache::shardMap);
-        this.router = new RequestRouter(groups, views);
+        this.router = new RequestRouter(groups, views, budget);
         this.challenger = new LeaderChallenger(groups, transport, load);
         this.placement = new PlacementAgent(groups, dependencies, load, challenger, nowMs);
         router.setNowMs(nowMs);
@@ -239,6 +244,11 @@ public final class NodeCore {
         @Override
         public boolean tryStartPiece(int groupId, int to) {
             return pacer.tryStartPiece(List.of(groupId, to), to);
+        }
+
+        @Override
+        public boolean tryStartSnapshotChunk(int groupId, int to) {
+            return pacer.tryStartBackgroundPiece(List.of(groupId, to), to);
         }
 
         @Override
@@ -421,6 +431,17 @@ public final class NodeCore {
         return load;
     }
 
+    /** Returns the budget for background work, in which the caller records its idle and busy times. */
+    public BackgroundBudget backgroundBudget() {
+        return budget;
+    }
+
+    private long countClientOperations() {
+        return replicaManager.stateMachinesByGroup().values().stream()
+                .mapToLong(machine -> machine.readCount() + machine.writeCount())
+                .sum();
+    }
+
     /**
      * Sends the messages that had to wait for {@link #persistState}, applies committed entries, responds to clients, and
      * advances shard migrations and membership changes.
@@ -504,7 +525,8 @@ public final class NodeCore {
     public long nextDeadlineMs() {
         long copyMs =
                 Math.min(pacer.nextDeadlineMs(), Math.min(migrator.nextDeadlineMs(), membership.nextDeadlineMs()));
-        return Math.min(nextLowPrecisionTimerMs(), Math.min(copyMs, router.nextDeadlineMs()));
+        long waitingMs = Math.min(budget.nextDeadlineMs(), router.nextDeadlineMs());
+        return Math.min(nextLowPrecisionTimerMs(), Math.min(copyMs, waitingMs));
     }
 
     /**

@@ -2,6 +2,8 @@ package kvctl.node.core;
 
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import kvctl.node.controller.Controller;
 import kvctl.node.kv.KvStateMachine;
@@ -17,6 +19,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
+import kvctl.storage.common.Prefetch;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -127,10 +130,7 @@ final class ReadHandler implements RequestCallback.Handler {
      */
     void handleSnapshotRead(PendingRequest pending, Request.ReadView view) {
         if (view.viewId() != 0) {
-            pending.respond(
-                    pending.isSinkFull()
-                            ? PendingRequest.SLOW_CLIENT_REJECTION
-                            : views.readPage(view.viewId(), view.from(), replicaManager.nowMs()));
+            readNextPage(pending, view);
             return;
         }
         int groupId = ShardMap.NO_GROUP;
@@ -149,6 +149,30 @@ final class ReadHandler implements RequestCallback.Handler {
         } else {
             pending.respond(groups.noReplicaRejection(groupId));
         }
+    }
+
+    private void readNextPage(PendingRequest pending, Request.ReadView view) {
+        if (pending.isSinkFull()) {
+            pending.respond(PendingRequest.SLOW_CLIENT_REJECTION);
+            return;
+        }
+        int maxBytes = views.pageBytes(view.viewId(), replicaManager.nowMs());
+        Prefetch prefetch = views.prefetchPage(view.viewId(), view.from(), maxBytes);
+        BooleanSupplier isReady =
+                () -> prefetch.isDone() && scheduler.canServe(pending) && views.tryStartPage(view.viewId());
+        LongSupplier serve = () -> {
+            pending.respond(views.readPage(view.viewId(), view.from(), maxBytes, replicaManager.nowMs()));
+            return maxBytes;
+        };
+        if (isReady.getAsBoolean()) {
+            scheduler.onServed(serve.getAsLong());
+        } else {
+            delay(pending, isReady, serve);
+        }
+    }
+
+    private void delay(PendingRequest pending, BooleanSupplier isReady, LongSupplier serve) {
+        scheduler.add(pending, realMs + LatencyEstimate.maxWaitMs(pending.deadlineMs() - realMs, 0), isReady, serve);
     }
 
     private static boolean isStaleRead(PendingRequest pending) {
@@ -184,12 +208,22 @@ final class ReadHandler implements RequestCallback.Handler {
     public void onSuccess(RequestCallback callback, long index, @Nullable Object reply) {
         PendingRequest pending = callback.pending();
         KvStateMachine machine = groups.stateMachine(callback.groupId());
-        if (scheduler.canServe(pending) || isSmallRead(pending, machine)) {
+        Prefetch prefetch =
+                machine == null ? Prefetch.NONE : machine.reader().prefetch(pending.request(), groups.shardCount());
+        if (!prefetch.isDone()) {
+            delay(
+                    pending,
+                    () -> prefetch.isDone() && canServe(pending, machine),
+                    () -> serveRead(callback, machine, reply));
+        } else if (canServe(pending, machine)) {
             scheduler.onServed(serveRead(callback, machine, reply));
         } else {
-            long giveUpMs = realMs + LatencyEstimate.maxWaitMs(pending.deadlineMs() - realMs, 0);
-            scheduler.add(pending, giveUpMs, () -> serveRead(callback, machine, reply));
+            delay(pending, () -> scheduler.canServe(pending), () -> serveRead(callback, machine, reply));
         }
+    }
+
+    private boolean canServe(PendingRequest pending, @Nullable KvStateMachine machine) {
+        return scheduler.canServe(pending) || isSmallRead(pending, machine);
     }
 
     @Override

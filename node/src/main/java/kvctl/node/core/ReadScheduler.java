@@ -2,6 +2,7 @@ package kvctl.node.core;
 
 import java.util.ArrayDeque;
 import java.util.Iterator;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import kvctl.node.memory.CoreLimits;
@@ -9,10 +10,10 @@ import kvctl.storage.common.CodeProbe;
 import kvctl.storage.common.DiskWaitTimer;
 
 /**
- * Holds the confirmed reads that cannot be served yet, because there is no memory for their responses or because the
- * current iteration has read enough, in bytes or in time (HAZARDS A1). Serving a read later is safe, since it then sees
- * a newer committed state. Waiting reads are served oldest first, except that a client that does not read delays only
- * its own.
+ * Holds the confirmed reads that cannot be served yet, because their rows are being prefetched, there is no memory for
+ * their responses, or the current iteration has read enough, in bytes or in time (HAZARDS A1). Serving a read later is
+ * safe, since it then sees a newer committed state. The reads that are ready are served oldest first, so a client that
+ * does not read delays only its own.
  */
 final class ReadScheduler {
     private final long maxIterationBytes;
@@ -23,7 +24,7 @@ final class ReadScheduler {
     private long waitingBytes;
     private long iterationBytes;
 
-    private record WaitingRead(PendingRequest pending, long giveUpMs, LongSupplier serve) {}
+    private record WaitingRead(PendingRequest pending, long giveUpMs, BooleanSupplier isReady, LongSupplier serve) {}
 
     ReadScheduler(CoreLimits limits, DiskWaitTimer iterationTimer) {
         this.iterationTimer = iterationTimer;
@@ -54,15 +55,16 @@ final class ReadScheduler {
      * Queues a read, or rejects it if too many are waiting.
      *
      * @param giveUpMs the time at which the read is rejected if it is still waiting
+     * @param isReady returns true if the read is to be served now
      * @param serve responds to the request and returns the number of bytes that it has read
      */
-    void add(PendingRequest pending, long giveUpMs, LongSupplier serve) {
+    void add(PendingRequest pending, long giveUpMs, BooleanSupplier isReady, LongSupplier serve) {
         if (waitingBytes + pending.bytes() > maxWaitingBytes) {
             reject(pending);
         } else {
             CodeProbe.READ_DELAYED.hit();
             waitingBytes += pending.bytes();
-            waiting.add(new WaitingRead(pending, giveUpMs, serve));
+            waiting.add(new WaitingRead(pending, giveUpMs, isReady, serve));
         }
     }
 
@@ -77,7 +79,7 @@ final class ReadScheduler {
         }
         for (Iterator<WaitingRead> reads = waiting.iterator(); reads.hasNext(); ) {
             WaitingRead read = reads.next();
-            boolean canServe = canServe(read.pending);
+            boolean canServe = read.isReady.getAsBoolean();
             if (canServe || nowMs >= read.giveUpMs) {
                 reads.remove();
                 waitingBytes -= read.pending.bytes();

@@ -1,5 +1,6 @@
 package kvctl.node.core;
 
+import kvctl.node.control.BackgroundBudget;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
@@ -30,13 +31,13 @@ final class RequestRouter {
      *
      * @param views the shard snapshots that clients read page by page
      */
-    RequestRouter(LocalGroups groups, ShardSnapshotRegistry views) {
+    RequestRouter(LocalGroups groups, ShardSnapshotRegistry views, BackgroundBudget budget) {
         MultiRaft raft = groups.raft();
         ReplicaManager replicaManager = groups.replicaManager();
         ConsistencyLevelHandler consistency = new ConsistencyLevelHandler(raft, replicaManager, groups.leaders());
         this.groups = groups;
-        this.expiryScheduler =
-                new ExpiryScheduler(raft, replicaManager, groupId -> groups.checkDiskSpace(groupId, true) == null);
+        this.expiryScheduler = new ExpiryScheduler(
+                raft, replicaManager, budget, groupId -> groups.checkDiskSpace(groupId, true) == null);
         this.versionFloor = new KeyVersionFloorEnforcer(raft, replicaManager);
         this.writes = new WriteHandler(groups, consistency, expiryScheduler, versionFloor);
         this.reads = new ReadHandler(groups, consistency, expiryScheduler, versionFloor, views);

@@ -3,12 +3,16 @@ package kvctl.node.core;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
+import kvctl.node.control.BackgroundBudget;
+import kvctl.node.control.CopyPacer;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardSnapshot;
+import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
 import kvctl.storage.Storage;
+import kvctl.storage.common.Prefetch;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,8 +27,12 @@ final class ShardSnapshotRegistry {
     /** Growth of the storage that never closes a view, so that a node with a full disk can be backed up. */
     private static final long MIN_GROWTH_BYTES = 16 << 20;
 
+    /** A page is only read, and not replicated, so more of it fits a slice of background work. */
+    private static final int SLICE_PAGE_BYTES = 2 * BackgroundBudget.SLICE_BYTES;
+
     private final RandomGenerator random;
     private final Storage storage;
+    private final BackgroundBudget budget;
     private final Map<Long, OpenSnapshot> openViews = new TreeMap<>();
 
     /**
@@ -47,7 +55,8 @@ final class ShardSnapshotRegistry {
      * @param random generates snapshot ids that do not collide with those of other nodes or of earlier runs of this
      *     node
      */
-    ShardSnapshotRegistry(RandomGenerator random, Storage storage) {
+    ShardSnapshotRegistry(RandomGenerator random, Storage storage, BackgroundBudget budget) {
+        this.budget = budget;
         this.storage = storage;
         this.random = random;
     }
@@ -72,11 +81,31 @@ final class ShardSnapshotRegistry {
         // The snapshot id is never 0, because a request with id 0 opens a new snapshot.
         long id = random.nextLong() | 1;
         openViews.put(id, new OpenSnapshot(view, nowMs, storage.diskUsage().bytes()));
-        return readPage(id, new byte[0], nowMs);
+        return readPage(id, new byte[0], pageBytes(id, nowMs), nowMs);
+    }
+
+    /** Returns the size of a snapshot's next page. Beside clients, only a distant reader gets more than one slice. */
+    int pageBytes(long id, long nowMs) {
+        OpenSnapshot found = openViews.get(id);
+        return found == null || !budget.hasClients()
+                ? Limits.TARGET_PAGE_BYTES
+                : CopyPacer.bytesForDistance(nowMs - found.lastReadMs(), SLICE_PAGE_BYTES, Limits.TARGET_PAGE_BYTES);
+    }
+
+    Prefetch prefetchPage(long id, byte[] from, int maxBytes) {
+        OpenSnapshot found = openViews.get(id);
+        return found == null || found.view() == null
+                ? Prefetch.NONE
+                : found.view().prefetchPage(from, maxBytes);
+    }
+
+    /** Returns whether the budget for background work allows a snapshot's next page now. */
+    boolean tryStartPage(long id) {
+        return !openViews.containsKey(id) || budget.tryStartSlice(id);
     }
 
     /** Returns a page of an open shard snapshot, and closes the snapshot after its last page. */
-    Response readPage(long id, byte[] from, long nowMs) {
+    Response readPage(long id, byte[] from, int maxBytes, long nowMs) {
         OpenSnapshot found = openViews.get(id);
         if (found == null) {
             return new Refused(
@@ -93,7 +122,7 @@ final class ShardSnapshotRegistry {
                             + " destination, fewer writes or more free disk space.",
                     0);
         }
-        Response.Page page = found.view().readPage(from);
+        Response.Page page = found.view().readPage(from, maxBytes);
         if (page.more()) {
             openViews.put(id, new OpenSnapshot(found.view(), nowMs, found.initialDiskBytes()));
         } else {

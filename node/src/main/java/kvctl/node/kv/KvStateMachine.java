@@ -12,12 +12,14 @@ import kvctl.node.kv.command.PutBatchCommand;
 import kvctl.node.kv.command.RaiseKeyVersionsCommand;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.kv.command.ShardFormatUpgradeCommand;
+import kvctl.node.memory.MemoryBudget;
 import kvctl.protocol.Feature;
 import kvctl.protocol.ProtocolException;
 import kvctl.raft.Entry;
 import kvctl.raft.Invariant;
 import kvctl.raft.StateMachine;
 import kvctl.storage.GroupTables;
+import kvctl.storage.common.Prefetch;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -146,6 +148,11 @@ public final class KvStateMachine implements StateMachine {
     @Override
     public int countCommands(byte[] command) {
         return PutBatchCommand.matchesOpcode(command) ? PutBatchCommand.countPuts(command) : 1;
+    }
+
+    @Override
+    public boolean isBulkCopy(byte[] command) {
+        return MigrationCommand.matchesOpcode(command) && command.length > MemoryBudget.MAX_SMALL_BYTES;
     }
 
     private Object applyCommand(Entry entry) {
@@ -305,6 +312,22 @@ public final class KvStateMachine implements StateMachine {
         } catch (ProtocolException e) {
             return null;
         }
+    }
+
+    /** Prepares a call of {@link #readMigrationChunk}. */
+    public Prefetch prefetchMigrationChunk(int shardId, byte[] cursor, int maxBytes) {
+        reloadIfTablesReplaced();
+        try {
+            return chunkReader.prefetch(shards.getOrDefault(shardId), MigrationCursor.fromBytes(cursor), maxBytes);
+        } catch (ProtocolException e) {
+            return Prefetch.NONE;
+        }
+    }
+
+    /** Starts to fetch the keys that the next DROP or DISCARD of a shard deletes, and returns whether that is done. */
+    public boolean prepareDeletion(int shardId) {
+        reloadIfTablesReplaced();
+        return migrations.prepareDeletion(shards.getOrDefault(shardId));
     }
 
     /** Returns the single, final chunk of a shard that had no previous owner and is therefore empty. */

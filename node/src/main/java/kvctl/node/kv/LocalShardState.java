@@ -2,6 +2,7 @@ package kvctl.node.kv;
 
 import java.util.HashMap;
 import java.util.Map;
+import kvctl.storage.common.Prefetch;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +29,10 @@ final class LocalShardState {
      * remaining rows precede this key.
      */
     final Map<String, byte[]> lastDroppedKeys = new HashMap<>();
+
+    /** The prefetch for the next DROP command, or null if none has started. */
+    @Nullable
+    Prefetch nextDrop;
 
     /** The index of the shard's sessions, or null until the {@link SessionTable} needs it. */
     @Nullable

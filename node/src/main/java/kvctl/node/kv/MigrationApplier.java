@@ -12,6 +12,8 @@ import kvctl.protocol.Response;
 import kvctl.raft.Invariant;
 import kvctl.storage.GroupTables;
 import kvctl.storage.common.CodeProbe;
+import kvctl.storage.common.Prefetch;
+import kvctl.storage.common.RowCursor;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class MigrationApplier {
     /**
-     * The maximum number of rows that one DROP command deletes. It also stops at {@link #MAX_DROP_BYTES}, because it
-     * has to read the rows that it deletes.
+     * The maximum number of rows that one DROP command deletes. It also stops at {@link #MAX_DROP_BYTES}. Both limits
+     * define the effect of the command, so the replicas of two releases would differ if either changed (HAZARDS R15).
      */
     private static final int MAX_DROP_ROWS = 2000;
 
@@ -239,26 +241,50 @@ final class MigrationApplier {
      */
     private boolean deleteRowBatch(ShardMetadata shard, List<String> tableNames) {
         List<byte[]> found = new ArrayList<>();
-        long[] bytes = {0};
+        long bytes = 0;
+        shard.local.nextDrop = null;
         for (String name : tableNames) {
             GroupTables.Table table = tables.table(name);
             int before = found.size();
-            table.scan(
-                    shard.local.lastDroppedKeys.getOrDefault(name, shard.keyPrefix()),
-                    shard.limitToShard((key, row) -> {
-                        if (found.size() == MAX_DROP_ROWS || bytes[0] >= MAX_DROP_BYTES) {
-                            return false;
-                        }
-                        found.add(key);
-                        bytes[0] += key.length + row.length;
-                        return true;
-                    }));
+            long maxBytes = MAX_DROP_BYTES - bytes;
+            bytes += table.readWithCursors(
+                    openCursor -> collectKeys(shard, openCursor.apply(resumeKey(shard, name)), maxBytes, found));
             if (found.size() > before) {
                 found.subList(before, found.size()).forEach(table::deleteExisting);
                 shard.local.lastDroppedKeys.put(name, found.get(found.size() - 1));
             }
         }
-        return found.size() < MAX_DROP_ROWS && bytes[0] < MAX_DROP_BYTES;
+        return found.size() < MAX_DROP_ROWS && bytes < MAX_DROP_BYTES;
+    }
+
+    /** Adds a shard's keys to {@code found} without reading their values, and returns the size of their rows. */
+    private static long collectKeys(ShardMetadata shard, RowCursor cursor, long maxBytes, List<byte[]> found) {
+        long bytes = 0;
+        while (found.size() < MAX_DROP_ROWS
+                && bytes < maxBytes
+                && cursor.advance()
+                && shard.containsRowKey(cursor.key())) {
+            if (!cursor.isDeleted()) {
+                found.add(cursor.key());
+                bytes += cursor.key().length + cursor.valueLength();
+            }
+        }
+        return bytes;
+    }
+
+    private static byte[] resumeKey(ShardMetadata shard, String tableName) {
+        return shard.local.lastDroppedKeys.getOrDefault(tableName, shard.keyPrefix());
+    }
+
+    /** Implements {@link KvStateMachine#prepareDeletion}. */
+    boolean prepareDeletion(ShardMetadata shard) {
+        if (shard.local.nextDrop == null) {
+            shard.local.nextDrop = tables.table("kv")
+                    .prefetch(
+                            resumeKey(shard, "kv"),
+                            Prefetch.Range.ofKeys(shard.keyPrefix(), MAX_DROP_ROWS, MAX_DROP_BYTES));
+        }
+        return shard.local.nextDrop.isDone();
     }
 
     private static boolean isInState(ShardMetadata shard, ShardState.Status status, MigrationCommand command) {

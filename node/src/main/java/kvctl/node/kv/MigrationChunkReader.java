@@ -5,6 +5,7 @@ import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.BytesWriter;
 import kvctl.storage.GroupTables;
 import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.Prefetch;
 
 /**
  * Reads a migrating shard in chunks: first its rows in key order, then the rows that were modified in the meantime, in
@@ -57,7 +58,11 @@ final class MigrationChunkReader {
      */
     ShardChunk read(ShardMetadata shard, MigrationCursor from, byte[] before, int maxBytes) {
         chunkTimer.restart();
-        BytesWriter out = new BytesWriter();
+        long expectedBytes = from.phase() == MigrationCursor.Phase.KEYS
+                ? Math.min(maxBytes, ShardCounts.estimate(shard).bytes())
+                : 0;
+        // The row that exceeds the limit is written before it is removed.
+        BytesWriter out = new BytesWriter((int) (ShardChunk.CRC_BYTES + expectedBytes + expectedBytes / 8));
         out.u32(0);
         MigrationCursor cursor = from;
         if (cursor.phase() != MigrationCursor.Phase.CHANGES) {
@@ -97,6 +102,16 @@ final class MigrationChunkReader {
                         copied,
                         totalBytes)
                 .fillChecksum();
+    }
+
+    /** Prepares a call of {@link #read}. Changed rows are recent, and therefore usually in memory. */
+    Prefetch prefetch(ShardMetadata shard, MigrationCursor from, int maxBytes) {
+        GroupTables.Table table = from.phase() == MigrationCursor.Phase.KEYS ? kv : sessions;
+        return from.phase() == MigrationCursor.Phase.CHANGES
+                ? Prefetch.NONE
+                : table.prefetch(
+                        ShardMetadata.rowKey(shard.id, from.position()),
+                        Prefetch.Range.ofRows(shard.keyPrefix(), maxBytes));
     }
 
     private MigrationCursor copyKeys(BytesWriter out, ShardMetadata shard, MigrationCursor cursor, int maxBytes) {

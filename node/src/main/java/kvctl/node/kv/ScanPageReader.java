@@ -3,7 +3,6 @@ package kvctl.node.kv;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
 import kvctl.storage.common.DiskWaitTimer;
 import kvctl.storage.common.RowCursor;
@@ -41,7 +40,7 @@ final class ScanPageReader implements RowVisitor {
      * @param maxSkippedBytes the maximum size of the expired rows that may be skipped
      * @param countOnly whether rows are only counted and not collected
      */
-    record PageLimits(int maxRows, long maxSkippedBytes, boolean countOnly) {}
+    record PageLimits(int maxRows, int maxBytes, long maxSkippedBytes, boolean countOnly) {}
 
     /**
      * The keys of one shard that a page may contain, and the state of the shard that their rows depend on.
@@ -61,6 +60,11 @@ final class ScanPageReader implements RowVisitor {
         this.rows = rows;
         this.range = range;
         this.bounds = bounds;
+    }
+
+    /** Estimates the size of a page's rows with their headers, which the page's limit does not count. */
+    static int storedBytesOfPage(int maxBytes) {
+        return maxBytes + maxBytes / 8;
     }
 
     /** Visits the current row of a cursor over any shard, and returns false if the page has ended before that row. */
@@ -107,7 +111,7 @@ final class ScanPageReader implements RowVisitor {
 
     private boolean isFull() {
         return count == bounds.maxRows
-                || bytes >= Limits.TARGET_PAGE_BYTES
+                || bytes >= bounds.maxBytes
                 || skippedBytes >= bounds.maxSkippedBytes
                 || isOutOfTime;
     }

@@ -1,5 +1,6 @@
 package kvctl.node.kv;
 
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -9,7 +10,9 @@ import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import kvctl.protocol.Shards;
 import kvctl.storage.GroupTables;
+import kvctl.storage.common.Prefetch;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -88,6 +91,41 @@ public final class ShardReader {
         return kv.isInMemory(ShardMetadata.rowKey(shardId, key));
     }
 
+    /** Starts to fetch the rows of a get or a scan from a slow disk. */
+    public Prefetch prefetch(Request request, int shardCount) {
+        if (!tables.isDiskSlow()) {
+            return Prefetch.NONE;
+        } else if (request instanceof Request.Get get) {
+            return kv.prefetch(ShardMetadata.rowKey(Shards.forKey(get.key(), shardCount), get.key()));
+        } else if (request instanceof Request.MergedScan scan) {
+            return prefetchPage(scan.shardIds(), scan.prefix(), scan.from(), scan.limit());
+        } else if (request instanceof Request.Scan scan
+                && (scan.limit() != Request.Scan.COUNT || !coversWholeShard(scan))) {
+            int limit = scan.limit() == Request.Scan.COUNT ? Limits.MAX_PAGE_ROWS : scan.limit();
+            return prefetchPage(List.of(scan.shardId()), scan.prefix(), scan.from(), limit);
+        }
+        return Prefetch.NONE;
+    }
+
+    /** Fetches an equal part of a page from each shard, with a margin because their keys are spread unevenly. */
+    private Prefetch prefetchPage(List<Integer> shardIds, byte[] prefix, byte[] from, int limit) {
+        int parts = (shardIds.size() + 1) / 2;
+        ArrayDeque<Prefetch> pending = new ArrayDeque<>();
+        for (int shardId : shardIds) {
+            ShardRange range = rangeOf(shards.getOrDefault(shardId), prefix);
+            pending.add(kv.prefetch(
+                    firstKey(range, from),
+                    Prefetch.Range.ofRows(
+                            range.prefix(),
+                            limit / parts,
+                            ScanPageReader.storedBytesOfPage(Limits.TARGET_PAGE_BYTES) / parts)));
+        }
+        return () -> {
+            pending.removeIf(Prefetch::isDone);
+            return pending.isEmpty();
+        };
+    }
+
     /** Returns a counter of the work that gets and scans have done, in bytes. */
     public long totalBytesServed() {
         return totalBytesServed;
@@ -163,7 +201,7 @@ public final class ShardReader {
         return new ScanPageReader(
                 rows,
                 range,
-                new ScanPageReader.PageLimits(limit, Limits.TARGET_PAGE_BYTES, countOnly),
+                new ScanPageReader.PageLimits(limit, Limits.TARGET_PAGE_BYTES, Limits.TARGET_PAGE_BYTES, countOnly),
                 tables.startDiskWaitTimer());
     }
 

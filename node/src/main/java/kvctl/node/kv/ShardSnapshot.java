@@ -3,6 +3,7 @@ package kvctl.node.kv;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
 import kvctl.storage.TablesView;
+import kvctl.storage.common.Prefetch;
 
 /**
  * A point-in-time view of the keys of one shard, unaffected by later writes or migrations. It holds on to storage
@@ -10,13 +11,6 @@ import kvctl.storage.TablesView;
  */
 public final class ShardSnapshot implements AutoCloseable {
     private static final byte[] EMPTY = new byte[0];
-
-    /**
-     * Expired keys are never deleted from a point-in-time view, so the scan for one page must be able to skip any
-     * number of them.
-     */
-    private static final ScanPageReader.PageLimits PAGE_BOUNDS =
-            new ScanPageReader.PageLimits(Limits.MAX_BULK_PAGE_ROWS, Long.MAX_VALUE, false);
 
     private final TablesView tables;
     private final KvRowCodec rows;
@@ -50,15 +44,27 @@ public final class ShardSnapshot implements AutoCloseable {
      *
      * @param from the first key to return (inclusive), or empty to start at the beginning
      */
-    public Response.Page readPage(byte[] from) {
+    public Response.Page readPage(byte[] from, int maxBytes) {
+        // Expired keys are never deleted from a view, so a page must be able to skip any number of them.
         ScanPageReader page = new ScanPageReader(
                 rows,
                 new ScanPageReader.ShardRange(
                         ShardMetadata.rowKey(shardId, EMPTY), expiryCutoffMs, timeMs, versionFloor),
-                PAGE_BOUNDS,
+                new ScanPageReader.PageLimits(Limits.MAX_BULK_PAGE_ROWS, maxBytes, Long.MAX_VALUE, false),
                 tables.startDiskWaitTimer());
         tables.scan("kv", ShardMetadata.rowKey(shardId, from), page);
         return new Response.Page(page.pageRows, page.hasMore(), version, groupId, index);
+    }
+
+    /** Prepares a call of {@link #readPage}. */
+    public Prefetch prefetchPage(byte[] from, int maxBytes) {
+        return tables.prefetch(
+                "kv",
+                ShardMetadata.rowKey(shardId, from),
+                Prefetch.Range.ofRows(
+                        ShardMetadata.rowKey(shardId, EMPTY),
+                        Limits.MAX_BULK_PAGE_ROWS,
+                        ScanPageReader.storedBytesOfPage(maxBytes)));
     }
 
     @Override

@@ -51,6 +51,11 @@ public final class IterationDriver {
         /** Returns the monotonic time of the process, to which the deadlines of requests refer. */
         long realTimeMs();
 
+        /** Returns a monotonic time for measuring the duration of iterations. */
+        default long realTimeNs() {
+            return realTimeMs() * 1_000_000;
+        }
+
         /**
          * Advances the clock for Raft timers and returns its time.
          *
@@ -105,6 +110,9 @@ public final class IterationDriver {
     private long beginMs;
     private long lastEndMs;
 
+    /** The time at which the loop last became busy or idle. */
+    private long lastTransitionNs;
+
     private long announceAtMs = Long.MAX_VALUE;
     private long lastStatePollMs = Long.MIN_VALUE / 2;
     private long lastMaintenanceMs = Long.MIN_VALUE / 2;
@@ -116,6 +124,7 @@ public final class IterationDriver {
         this.environment = environment;
         this.phaseMs = environment.realTimeMs();
         this.lastEndMs = phaseMs;
+        this.lastTransitionNs = environment.realTimeNs();
     }
 
     /** Returns how long the loop may sleep before the next iteration, unless the inbox has or receives input. */
@@ -149,6 +158,7 @@ public final class IterationDriver {
         if (skippedMs > 0) {
             core.reportProcessPauseTime(skippedMs);
         }
+        core.backgroundBudget().beginIteration(takeElapsedNs(), nowMs);
         messages.forEach(inbound -> handleMessage(inbound, nowMs));
         environment.onPhaseCompleted(Phase.RECEIVED, nowMs);
         if (!hasDeferredRequests && shouldDeferRequests()) {
@@ -187,6 +197,13 @@ public final class IterationDriver {
         core.load().recordIteration(realMs - lastEndMs, realMs - beginMs - syncMs, lateMs);
         lastEndMs = realMs;
         runPeriodicTasks(realMs, nowMs);
+        core.backgroundBudget().endIteration(takeElapsedNs());
+    }
+
+    private long takeElapsedNs() {
+        long previousNs = lastTransitionNs;
+        lastTransitionNs = environment.realTimeNs();
+        return lastTransitionNs - previousNs;
     }
 
     private void runPeriodicTasks(long realMs, long nowMs) {

@@ -81,6 +81,7 @@ public final class NodeLoop {
                 faults::activeFaultDescriptions,
                 outputs.metrics(),
                 eventLog);
+        storage.setPrefetchListener(inbox::wake);
         core.setMessageObserver(eventLog);
         core.setPlacementLog(message -> LOG.info("placement: {}", message));
         this.tracer = new RequestTracer(core);
@@ -158,6 +159,11 @@ public final class NodeLoop {
         @Override
         public long realTimeMs() {
             return MonotonicClock.nowMs();
+        }
+
+        @Override
+        public long realTimeNs() {
+            return System.nanoTime();
         }
 
         @Override

@@ -1,5 +1,6 @@
 package kvctl.node.migration;
 
+import kvctl.node.control.BackgroundBudget;
 import kvctl.node.control.ControlMessage.ShardCancellationReport;
 import kvctl.node.control.ControlMessageSender;
 import kvctl.node.controller.Controller;
@@ -31,7 +32,7 @@ final class MigrationCanceller {
     private final ShardMigrator.LocalReplicas localGroups;
     private final ControlMessageSender sender;
     private final MigrationProposalTracker proposals;
-    private final DeletionPacer deletions;
+    private final BackgroundBudget budget;
 
     MigrationCanceller(
             int nodeId,
@@ -39,13 +40,13 @@ final class MigrationCanceller {
             ShardMigrator.LocalReplicas localGroups,
             ControlMessageSender sender,
             MigrationProposalTracker proposals,
-            DeletionPacer deletions) {
+            BackgroundBudget budget) {
         this.nodeId = nodeId;
         this.raft = raft;
         this.localGroups = localGroups;
         this.sender = sender;
         this.proposals = proposals;
-        this.deletions = deletions;
+        this.budget = budget;
     }
 
     /** Takes the next step for each shard that a cancelled migration moves from or to the group. */
@@ -88,7 +89,7 @@ final class MigrationCanceller {
         if (!raft.isLeaderWithNoopApplied(step.groupId()) || hasOutdatedMember(step.groupId())) {
             proposals.scheduleWakeUp(proposals.nowMs() + MigrationProposalTracker.RETRY_DELAY_MS);
         } else if (state.isDeleting()) {
-            deletions.proposeIfDue(step.groupId(), command);
+            proposals.proposeDeletion(step.groupId(), command, budget);
         } else if (proposals.tryStartStep(step)) {
             proposals.propose(step, command, () -> {});
         }

@@ -4,8 +4,8 @@ package kvctl.node.migration;
  * The tuning parameters of shard migration: concurrency, chunk size and when to freeze a shard.
  *
  * @param maxConcurrentShards the maximum number of shards that one group receives from one other group at a time
- * @param chunkBytes the usual size of the rows in one chunk. It is small because applying a chunk blocks
- *     the event loop that all groups of a node share.
+ * @param chunkBytes the size of the rows in one chunk of a throttled migration. Otherwise a chunk is one slice of
+ *     background work.
  * @param maxChunkBytes the size up to which chunks grow if the round trip is long. It is below the size of the largest
  *     row, so it adds nothing to the memory that a node must be able to spend on a chunk.
  * @param freezeAtChanges the source freezes a shard when at most this many changes remain to be copied; they determine

@@ -2,6 +2,7 @@ package kvctl.node.migration;
 
 import java.util.Map;
 import java.util.TreeMap;
+import kvctl.node.control.BackgroundBudget;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 import org.jspecify.annotations.Nullable;
@@ -14,9 +15,17 @@ final class MigrationProposalTracker {
     /** The time after which a proposed step may be proposed again, in milliseconds. */
     static final long RETRY_DELAY_MS = 100;
 
+    /** The interval at which a step checks whether its rows have been prefetched. */
+    static final long PREFETCH_POLL_MS = 2;
+
     private final MultiRaft raft;
+
     private final MigrationLimits limits;
     private final Map<StepId, Long> retryAtMs = new TreeMap<>();
+
+    /** The time before which a group proposes no deletion. It is {@link Long#MAX_VALUE} while one is in flight. */
+    private final Map<Integer, Long> nextDeletionMs = new TreeMap<>();
+
     private long nextWakeUpMs = Long.MAX_VALUE;
     private long nowMs;
 
@@ -56,6 +65,8 @@ final class MigrationProposalTracker {
         nextWakeUpMs = Long.MAX_VALUE;
         retryAtMs.values().removeIf(untilMs -> untilMs <= nowMs);
         retryAtMs.values().forEach(this::scheduleWakeUp);
+        nextDeletionMs.values().removeIf(untilMs -> untilMs <= nowMs);
+        nextDeletionMs.values().forEach(this::scheduleWakeUp);
     }
 
     long nextWakeUpMs() {
@@ -101,4 +112,33 @@ final class MigrationProposalTracker {
             }
         });
     }
+
+    /**
+     * Proposes an entry that deletes rows, as a slice of background work. Unlike the other steps, it is not repeated while it
+     * is in flight, because each duplicate would delete more rows.
+     */
+    void proposeDeletion(int groupId, byte[] command, BackgroundBudget budget) {
+        if (nextDeletionMs.containsKey(groupId) || !budget.tryStartSlice(new Deletion(groupId))) {
+            return;
+        }
+        nextDeletionMs.put(groupId, Long.MAX_VALUE);
+        raft.propose(groupId, command, new CompletionCallback() {
+            @Override
+            public void onSuccess(long index, @Nullable Object reply) {
+                allowDeletionAt(groupId, nowMs);
+            }
+
+            @Override
+            public void onFailure(Failure failure) {
+                allowDeletionAt(groupId, nowMs + RETRY_DELAY_MS);
+            }
+        });
+    }
+
+    private void allowDeletionAt(int groupId, long atMs) {
+        nextDeletionMs.put(groupId, atMs);
+        scheduleWakeUp(atMs);
+    }
+
+    private record Deletion(int groupId) {}
 }

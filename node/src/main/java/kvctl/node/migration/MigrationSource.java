@@ -5,7 +5,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
+import kvctl.node.control.BackgroundBudget;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.control.ControlMessageSender;
 import kvctl.node.control.CopyPacer;
@@ -18,6 +20,7 @@ import kvctl.node.migration.MigrationProposalTracker.StepId;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
+import kvctl.storage.common.Prefetch;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,8 +42,8 @@ final class MigrationSource {
     private final Map<StepId, DeferredPull> deferredPulls = new TreeMap<>();
     private final Map<StepId, CatchUpProgress> progress = new TreeMap<>();
 
-    /** A request whose response waits for its turn on the link. */
-    private record DeferredPull(int from, ControlMessage.ShardChunkRequest pull) {}
+    /** A request whose response waits for its rows to be prefetched, or for its turn. */
+    private record DeferredPull(int from, ControlMessage.ShardChunkRequest pull, Prefetch prefetch) {}
 
     /** Tracks, on the source group's leader, how quickly a shard's backlog of uncopied changes shrinks. */
     private static final class CatchUpProgress {
@@ -106,16 +109,17 @@ final class MigrationSource {
      *
      * @param from the node that sent the request: either the requester, or a member of the source group that forwarded
      *     it to its leader
-     * @return the response if the requester is this node, or null if the response goes over the network
+     * @return the response if the requester is this node, or null if the response is deferred or goes over the network
      */
     ControlMessage.@Nullable ShardChunkResponse handlePull(int from, ControlMessage.ShardChunkRequest pull) {
         StepId step = new StepId(pull.fromGroupId(), pull.shardId(), pull.number());
-        if (pull.askerId() != nodeId && !pacer.tryStartPiece(step, pull.askerId())) {
-            deferredPulls.put(step, new DeferredPull(from, pull));
+        KvStateMachine machine = machines.get(pull.fromGroupId());
+        DeferredPull earlier = deferredPulls.remove(step);
+        Prefetch prefetch = earlier != null ? earlier.prefetch : startPrefetch(machine, pull);
+        if (!prefetch.isDone() || !tryTakeTurn(step, pull)) {
+            deferredPulls.put(step, new DeferredPull(from, pull, prefetch));
             return null;
         }
-        deferredPulls.remove(step);
-        KvStateMachine machine = machines.get(pull.fromGroupId());
         ShardChunk chunk = null;
         boolean frozen = false;
         int leaderId = raft.leaderId(pull.fromGroupId());
@@ -140,8 +144,35 @@ final class MigrationSource {
         return null;
     }
 
-    void retryDeferredPulls() {
-        List.copyOf(deferredPulls.values()).forEach(deferred -> handlePull(deferred.from, deferred.pull));
+    private Prefetch startPrefetch(@Nullable KvStateMachine machine, ControlMessage.ShardChunkRequest pull) {
+        return machine == null
+                ? Prefetch.NONE
+                : machine.prefetchMigrationChunk(pull.shardId(), pull.cursor(), chooseChunkBytes(pull));
+    }
+
+    /** The changes do not yield to clients, because they must outpace the writes, and a frozen shard waits for them. */
+    private boolean tryTakeTurn(StepId step, ControlMessage.ShardChunkRequest pull) {
+        boolean isLocal = pull.askerId() == nodeId;
+        if (KvStateMachine.isMigrationInCatchUpPhase(pull.cursor())) {
+            return isLocal || pacer.tryStartPiece(step, pull.askerId());
+        }
+        return isLocal ? pacer.budget().tryStartSlice(step) : pacer.tryStartBackgroundPiece(step, pull.askerId());
+    }
+
+    void retryDeferredPulls(Consumer<ControlMessage.ShardChunkResponse> localResponses) {
+        if (deferredPulls.isEmpty()) {
+            return;
+        }
+        for (DeferredPull deferred : List.copyOf(deferredPulls.values())) {
+            ControlMessage.ShardChunkResponse response = handlePull(deferred.from, deferred.pull);
+            if (response != null) {
+                localResponses.accept(response);
+            }
+        }
+    }
+
+    long nextDeadlineMs() {
+        return deferredPulls.isEmpty() ? Long.MAX_VALUE : proposals.nowMs() + MigrationProposalTracker.PREFETCH_POLL_MS;
     }
 
     void setChunkLimit(ControlMessage.ShardChunkLimit limit) {
@@ -161,7 +192,8 @@ final class MigrationSource {
         long bytesPerS = map.get().steering().bytesPerS();
         long maxBytes =
                 Math.min(limits.maxChunkBytes(), bytesPerS > 0 ? bytesPerS / 1000 * roundTripMs : Long.MAX_VALUE);
-        return Math.min(linkBytes, CopyPacer.bytesForDistance(roundTripMs, limits.chunkBytes(), maxBytes));
+        int usualBytes = (int) Math.max(limits.chunkBytes(), Math.min(maxBytes, BackgroundBudget.SLICE_BYTES));
+        return Math.min(linkBytes, CopyPacer.bytesForDistance(roundTripMs, usualBytes, maxBytes));
     }
 
     /**
@@ -244,9 +276,9 @@ final class MigrationSource {
 
     /**
      * Proposes to delete each frozen shard that another group serves, according to a shard map that is at least as new
-     * as the configuration for which the shard was frozen (HAZARDS G9).
+     * as the configuration for which the shard was frozen (HAZARDS G9). A follower only prefetches the keys.
      */
-    void dropMigratedShards(int groupId, KvStateMachine machine, ShardMap current, DeletionPacer deletions) {
+    void dropMigratedShards(int groupId, KvStateMachine machine, ShardMap current) {
         List<ShardState> migrated = machine.shardStates().stream()
                 .filter(state -> state.status() == ShardState.Status.FROZEN
                         && current.number() >= state.configNumber()
@@ -254,11 +286,17 @@ final class MigrationSource {
                 // A shard that is migrating back comes first, because its migration waits for the deletion.
                 .sorted(Comparator.comparing(state -> current.movingTo()[state.shardId()] != groupId))
                 .toList();
+        if (!migrated.isEmpty() && !machine.prepareDeletion(migrated.get(0).shardId())) {
+            proposals.scheduleWakeUp(proposals.nowMs() + MigrationProposalTracker.PREFETCH_POLL_MS);
+            return;
+        }
         for (ShardState state : migrated) {
             StepId step = new StepId(groupId, state.shardId(), state.configNumber());
-            if (gate.mayLeave(step, MigrationPhase.DELETE)) {
-                deletions.proposeIfDue(
-                        groupId, MigrationCommand.encodeDropCommand(step.shardId(), step.configNumber()));
+            if (isLeaderOf(groupId) && gate.mayLeave(step, MigrationPhase.DELETE)) {
+                proposals.proposeDeletion(
+                        groupId,
+                        MigrationCommand.encodeDropCommand(step.shardId(), step.configNumber()),
+                        pacer.budget());
             }
         }
     }

@@ -181,6 +181,12 @@ final class MigrationTarget {
             proposals.scheduleWakeUp(allowedMs);
             return null;
         }
+        // A local source asks the same budget itself.
+        if (transfer.sourceNodeId != nodeId
+                && !KvStateMachine.isMigrationInCatchUpPhase(state.cursor())
+                && !pacer.budget().tryStartSlice(step)) {
+            return null;
+        }
         ShardMap.Group source = current.group(from);
         ControlMessage.ShardChunkRequest pull = new ControlMessage.ShardChunkRequest(
                 state.shardId(), current.number(), from, groupId, nodeId, state.cursor());

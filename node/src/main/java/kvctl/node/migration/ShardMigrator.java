@@ -66,7 +66,7 @@ public final class ShardMigrator {
     private final SortedMap<Integer, KvStateMachine> machines;
     private final Supplier<ShardMap> latestMap;
     private final Supplier<ShardMap> map = this::amendedMap;
-    private final DeletionPacer deletions;
+
     private final MigrationCanceller canceller;
     private final ControlMessageSender sender;
     private final CopyPacer pacer;
@@ -79,6 +79,7 @@ public final class ShardMigrator {
     private long seenRevision = -1;
     private long seenStepCount;
     private long scanCount;
+    private boolean mayAwaitBudget;
 
     /**
      * Creates the shard migrator of a node.
@@ -104,8 +105,8 @@ public final class ShardMigrator {
         gate = new MigrationPhaseGate(map, proposals);
         target = new MigrationTarget(nodeId, raft, localGroups.diskWatermarks(), proposals, gate, pacer);
         reporter = target.reporter();
-        deletions = new DeletionPacer(raft, proposals);
-        canceller = new MigrationCanceller(nodeId, raft, localGroups, sender, proposals, deletions);
+
+        canceller = new MigrationCanceller(nodeId, raft, localGroups, sender, proposals, pacer.budget());
     }
 
     /**
@@ -168,7 +169,7 @@ public final class ShardMigrator {
 
     /** Returns the time at which {@link #tick} must be called next. */
     public long nextDeadlineMs() {
-        return proposals.nextWakeUpMs();
+        return Math.min(proposals.nextWakeUpMs(), source.nextDeadlineMs());
     }
 
     /** Returns how many times {@link #tick} has scanned all shards. */
@@ -182,6 +183,7 @@ public final class ShardMigrator {
      */
     public void tick(long nowMs) {
         proposals.setCurrentTime(nowMs);
+        source.retryDeferredPulls(response -> handleMessage(nodeId, response, nowMs));
         ShardMap current = map.get();
         Set<Integer> ledNow = new TreeSet<>();
         // Count the applied migration steps, because a change in that count must also trigger a scan of the shards: a
@@ -195,7 +197,7 @@ public final class ShardMigrator {
         }
         boolean unchanged =
                 current.revision() == seenRevision && stepCount == seenStepCount && ledNow.equals(ledGroups);
-        if (nowMs < proposals.nextWakeUpMs() && unchanged && !pacer.hasWaitingCopies()) {
+        if (nowMs < proposals.nextWakeUpMs() && unchanged && !pacer.hasWaitingCopies() && !mayAwaitBudget) {
             return;
         }
         scanCount++;
@@ -208,16 +210,17 @@ public final class ShardMigrator {
         gate.discardObsoleteState(current);
         // A cancellation may unfreeze a shard, which the target's measurement would not notice.
         reporter.discardObsoleteState(current, isCancelled() ? Set.of() : ledGroups);
-        deletions.retainGroups(ledGroups);
-        source.retryDeferredPulls();
+
+        machines.forEach((groupId, machine) -> source.dropMigratedShards(groupId, machine, current));
         for (int groupId : ledGroups) {
             pullIncomingShards(groupId, machines.get(groupId), current);
-            source.dropMigratedShards(groupId, machines.get(groupId), current, deletions);
+
             canceller.discardPartialCopies(groupId, machines.get(groupId), current, isCancelled());
             if (isCancelled()) {
                 canceller.cancelMigrations(groupId, machines.get(groupId), current);
             }
         }
+        mayAwaitBudget = pacer.budget().hasWaitingJobs();
     }
 
     private void pullIncomingShards(int groupId, KvStateMachine machine, ShardMap current) {

@@ -16,8 +16,12 @@ class CopyPacerTest {
     private static final int MAX_BYTES = 1 << 20;
 
     private final List<Ping> pings = new ArrayList<>();
-    private final CopyPacer pacer =
-            new CopyPacer((to, message) -> pings.add((Ping) message), id -> id != OLD_PEER, ms -> {});
+    private int fullPieces;
+    private final CopyPacer pacer = new CopyPacer(
+            (to, message) -> pings.add((Ping) message),
+            id -> id != OLD_PEER,
+            ms -> fullPieces++,
+            new BackgroundBudget(() -> 0));
     private long nowMs;
 
     private int pieceBytes() {
@@ -25,10 +29,18 @@ class CopyPacerTest {
     }
 
     private void transfer(int pieces, int roundTripMs, int bytesPerMs) {
+        transfer(pieces, roundTripMs, bytesPerMs, 0);
+    }
+
+    /** Sends pieces, of which those up to {@code segmentBytes} arrive together with both of their pings. */
+    private void transfer(int pieces, int roundTripMs, int bytesPerMs, int segmentBytes) {
         for (int i = 0; i < pieces; i++) {
+            nowMs += 100;
+            pacer.setNowMs(nowMs);
             int bytes = pieceBytes();
             pacer.sendAndMeasure(PEER, bytes, () -> {});
-            for (int ms : new int[] {roundTripMs, bytes / bytesPerMs}) {
+            int gapMs = bytes <= segmentBytes ? 0 : bytes / bytesPerMs;
+            for (int ms : new int[] {roundTripMs + bytes / bytesPerMs - gapMs, gapMs}) {
                 nowMs += ms;
                 pacer.setNowMs(nowMs);
                 pacer.onPingReply(PEER, pings.remove(0));
@@ -43,6 +55,17 @@ class CopyPacerTest {
         assertThat(pieceBytes()).isEqualTo(MAX_BYTES);
         transfer(1, roundTripMs, bytesPerMs);
         assertThat(pieceBytes() / bytesPerMs).isEqualTo(pieceMs);
+    }
+
+    @Test
+    void narrowLinkDoesNotSeemFastWhenPingsShareASegmentWithTheirPiece() {
+        transfer(6, 1, 250);
+        for (int piece = 1; piece <= 100; piece++) {
+            transfer(1, 1, 250, piece % 5 == 0 ? 0 : 16 << 10);
+            pacer.chargePiece(PEER, pieceBytes());
+            assertThat(pieceBytes() / 250).as("milliseconds per piece").isBetween(12, 40);
+            assertThat(fullPieces).isEqualTo(piece);
+        }
     }
 
     @Test

@@ -250,8 +250,52 @@ class OverloadTest {
         Reply cached = send(new Request.Get(bytes("small")));
 
         assertThat(cold).allMatch(reply -> await(reply).response instanceof Response.Value);
-        assertThat(cached.atMs).isEqualTo(cold.get(0).atMs);
+        assertThat(cached.atMs).isLessThan(cold.get(0).atMs);
         assertIterationsWereShort();
+    }
+
+    @Test
+    void A2_smallPrefetchedGetDoesNotWaitForClientsThatReadSlowly() {
+        storeKeysOnSlowDisk();
+        isClientReading = false;
+
+        assertThat(await(send(new Request.Get(bytes("cold1")), 1000)).response).isInstanceOf(Response.Value.class);
+    }
+
+    @Test
+    void A15_backupPageWaitsUntilABusyLoopHasBeenIdle() {
+        IntStream.range(0, 300).forEach(i -> await(send(put("k" + i, new byte[10_000]))));
+        Response.ViewPage withoutClients = (Response.ViewPage) readBackupPage(0);
+        useUpBackgroundBudget();
+
+        Reply page = send(new Request.ReadView(0, withoutClients.viewId(), new byte[0]));
+        await(send(put("small", new byte[1])));
+        assertThat(page.response).isNull();
+
+        core.backgroundBudget().beginIteration(Integer.MAX_VALUE, nowMs);
+        assertThat(((Response.ViewPage) await(page).response).page().rows())
+                .isNotEmpty()
+                .hasSizeLessThan(withoutClients.page().rows().size() / 2);
+    }
+
+    @Test
+    void A15_backlogOfExpiredKeysWaitsUntilABusyLoopHasBeenIdle() {
+        useUpBackgroundBudget();
+        for (int i = 0; i < 100; i++) {
+            Txn putWithTtl = new Txn(List.of(), List.of(Txn.Write.put(bytes("k" + i), new byte[1], 1000)));
+            send(new Request.Transact(nextRequestId(), putWithTtl));
+        }
+        long endMs = nowMs + 1500;
+        runUntil(() -> nowMs > endMs);
+        assertThat(core.stateMachine(1).keyCount()).isBetween(2L, 99L);
+
+        core.backgroundBudget().beginIteration(Integer.MAX_VALUE, nowMs);
+        runUntil(() -> core.stateMachine(1).keyCount() == 1);
+    }
+
+    private void useUpBackgroundBudget() {
+        core.backgroundBudget().endIteration(Integer.MAX_VALUE);
+        core.backgroundBudget().beginIteration(0, nowMs);
     }
 
     @Test

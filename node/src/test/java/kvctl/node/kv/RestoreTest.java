@@ -137,14 +137,15 @@ class RestoreTest {
                 replica.runStorageMaintenance();
             }
             replica.apply(deleteRequest(requestId(3, 1), "{a}3"));
-            Response.Page page = view.readPage(new byte[0]);
+            Response.Page page = view.readPage(new byte[0], Limits.TARGET_PAGE_BYTES);
             assertThat(page.shardVersion()).isEqualTo(10);
             assertThat(page.more()).isFalse();
             assertThat(page.rows())
                     .hasSize(10)
                     .allSatisfy(
                             row -> assertThat(KvFixture.decodeUtf8(row.value())).isEqualTo("before"));
-            assertThat(view.readPage(bytes("{a}5")).rows()).hasSize(5);
+            assertThat(view.readPage(bytes("{a}5"), Limits.TARGET_PAGE_BYTES).rows())
+                    .hasSize(5);
         }
         replica.applyOne(MigrationCommand.encodeCopyCommand(SHARD, 2, 2));
         replica.applyOne(MigrationCommand.encodeFreezeCommand(SHARD, 2));

@@ -162,7 +162,11 @@ class TxnLimitsTest {
         replica.applyOne(RestoreCommand.encode(restore, KvFixture.SHARDS, 7000));
         replica.advanceClock(100);
         try (ShardSnapshot view = replica.machine().reader().openShardView(SHARD)) {
-            assertThat(view.readPage(EMPTY).rows().get(0).ttlMs()).isEqualTo(400);
+            assertThat(view.readPage(EMPTY, Limits.TARGET_PAGE_BYTES)
+                            .rows()
+                            .get(0)
+                            .ttlMs())
+                    .isEqualTo(400);
         }
     }
 

@@ -8,6 +8,7 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
+import kvctl.node.control.BackgroundBudget;
 import kvctl.node.control.CopyPacer;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
@@ -15,6 +16,8 @@ import kvctl.node.controller.ControllerFixture;
 import kvctl.node.controller.MigrationAmendment;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.WatchEventBuffer;
+import kvctl.node.kv.command.MigrationCommand;
+import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.kv.command.WriteCommand;
 import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.Configuration;
@@ -28,9 +31,10 @@ import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageIdentity;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Verifies that {@link ShardMigrator} does no work while no shard is migrating. */
+/** Tests the time and the memory that migration costs a node with one group. */
 class ShardMigratorTest {
     private static final int SHARDS = 4_096;
     private static final int GROUP = 1;
@@ -48,7 +52,7 @@ class ShardMigratorTest {
             raft,
             new SingleLocalGroup(),
             () -> map,
-            new CopyPacer((to, message) -> {}, id -> true, ms -> {}));
+            new CopyPacer((to, message) -> {}, id -> true, ms -> {}, new BackgroundBudget(() -> 0)));
     private long nowMs;
 
     private final class SingleLocalGroup implements ShardMigrator.LocalReplicas {
@@ -75,19 +79,8 @@ class ShardMigratorTest {
         }
     }
 
-    private void runIteration() {
-        raft.tickAndCollectSaves(++nowMs);
-        raft.save();
-        raft.finishIteration(nowMs);
-        migrator.tick(nowMs);
-    }
-
-    /**
-     * The migrator is called after every event-loop iteration, so an idle call must be cheap regardless of the number
-     * of shards.
-     */
-    @Test
-    void shardsAreNotScannedWhileNoMigrationIsPending() {
+    @BeforeEach
+    void electLeader() {
         KvStateMachine machine = new KvStateMachine(
                 GROUP,
                 storage.groupTables(GROUP),
@@ -101,6 +94,21 @@ class ShardMigratorTest {
             runIteration();
         }
         IntStream.range(0, 10).forEach(i -> runIteration());
+    }
+
+    private void runIteration() {
+        raft.tickAndCollectSaves(++nowMs);
+        raft.save();
+        raft.finishIteration(nowMs);
+        migrator.tick(nowMs);
+    }
+
+    /**
+     * The migrator is called after every event-loop iteration, so an idle call must be cheap regardless of the number
+     * of shards.
+     */
+    @Test
+    void shardsAreNotScannedWhileNoMigrationIsPending() {
         long before = migrator.fullScanCount();
         int[] written = new int[1];
         for (int i = 1; i <= ITERATIONS; i++) {
@@ -124,5 +132,26 @@ class ShardMigratorTest {
         assertThat(migrator.nextDeadlineMs())
                 .as("an idle migrator schedules no wake-up")
                 .isEqualTo(Long.MAX_VALUE);
+    }
+
+    @Test
+    void logRetainsFewerChunksThanWritesOfTheSameSize() {
+        byte[] key = {1};
+        byte[] bytes = new byte[100_000];
+        ShardChunk chunk = new ShardChunk(0, 2, key, key, bytes, false, 0, 0, 0).fillChecksum();
+        Request.Put put = new Request.Put(new Request.Tag(1, 9, 1, 1), key, bytes);
+
+        assertThat(logBytesAfterProposing(MigrationCommand.encodeInstallCommand(chunk, 2)))
+                .isBetween(500_000L, 2_500_000L);
+        assertThat(logBytesAfterProposing(WriteCommand.encode(put, Shards.forKey(key, SHARDS))))
+                .isGreaterThan(10_000_000L);
+    }
+
+    private long logBytesAfterProposing(byte[] command) {
+        for (int i = 0; i < 100; i++) {
+            raft.propose(GROUP, command, CompletionCallback.IGNORE);
+            runIteration();
+        }
+        return raft.logBytes();
     }
 }
