@@ -16,10 +16,17 @@ import org.jspecify.annotations.Nullable;
  * existing file stays intact until then. The new file is readable only by its owner.
  */
 public final class AtomicOutputStream extends OutputStream {
+    /**
+     * The file is synced whenever this much has been written. One sync of a large file would delay the write-ahead log of
+     * any node on the same disk until the whole file is stored.
+     */
+    private static final int MAX_UNSYNCED_BYTES = 4 << 20;
+
     private final OutputStream out;
     private final @Nullable Path file;
     private final @Nullable Path tempFile;
     private final @Nullable FileChannel channel;
+    private long unsyncedBytes;
 
     private AtomicOutputStream(
             OutputStream out, @Nullable Path file, @Nullable Path tempFile, @Nullable FileChannel channel) {
@@ -56,11 +63,21 @@ public final class AtomicOutputStream extends OutputStream {
     @Override
     public void write(int b) throws IOException {
         out.write(b);
+        syncIfDue(1);
     }
 
     @Override
     public void write(byte[] bytes, int offset, int length) throws IOException {
         out.write(bytes, offset, length);
+        syncIfDue(length);
+    }
+
+    private void syncIfDue(int writtenBytes) throws IOException {
+        unsyncedBytes += writtenBytes;
+        if (channel != null && unsyncedBytes >= MAX_UNSYNCED_BYTES) {
+            channel.force(false);
+            unsyncedBytes = 0;
+        }
     }
 
     @Override
