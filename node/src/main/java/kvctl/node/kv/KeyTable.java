@@ -197,7 +197,15 @@ final class KeyTable {
             shard.local.expiringKeys = new ExpiringKeyFilter(null);
         }
         updateExpiryIndex(shard, key, KvRowCodec.expiryMs(old), expiryMs);
-        byte[] row = rows.encodeRow(key, shard.version, expiryMs, value);
+        replaceRow(shard, key, old, rows.encodeRow(key, shard.version, expiryMs, value));
+    }
+
+    /** Appends to the value of an existing key and keeps its TTL. The version is set as in {@link #replaceValue}. */
+    void append(ShardMetadata shard, byte[] key, byte[] old, byte[] suffix) {
+        replaceRow(shard, key, old, rows.appendToRow(key, shard.version, old, suffix));
+    }
+
+    private void replaceRow(ShardMetadata shard, byte[] key, byte @Nullable [] old, byte[] row) {
         kv.put(key, row);
         ShardCounts.remove(shard, key, old == null ? -1 : old.length);
         ShardCounts.add(shard, key, row.length);

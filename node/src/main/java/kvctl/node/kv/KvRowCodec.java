@@ -44,6 +44,14 @@ final class KvRowCodec {
         return checksum.writeChecksum(key, row);
     }
 
+    /** Returns a copy of a key-value row with a new version and with {@code suffix} appended. The TTL is kept. */
+    byte[] appendToRow(byte[] key, long version, byte[] oldRow, byte[] suffix) {
+        byte[] row = Arrays.copyOf(oldRow, oldRow.length + suffix.length);
+        System.arraycopy(suffix, 0, row, oldRow.length, suffix.length);
+        LONG.set(row, RowChecksum.BYTES, expiryMs(oldRow) == NO_EXPIRY ? version : version | HAS_EXPIRY_FLAG);
+        return checksum.writeChecksum(key, row);
+    }
+
     /** Returns a copy of the value in a key-value row. */
     static byte[] value(byte[] row) {
         return Arrays.copyOfRange(row, valueOffset(row), row.length);
@@ -52,16 +60,6 @@ final class KvRowCodec {
     /** Returns the offset at which the value starts in a key-value row. */
     static int valueOffset(byte[] row) {
         return row[RowChecksum.BYTES] < 0 ? HEADER_BYTES + Long.BYTES : HEADER_BYTES;
-    }
-
-    /** Returns the value of a key-value row with {@code suffix} appended. A null row counts as an empty value. */
-    static byte[] valueWithSuffix(byte @Nullable [] row, byte[] suffix) {
-        if (row == null) {
-            return suffix;
-        }
-        byte[] combined = Arrays.copyOfRange(row, valueOffset(row), row.length + suffix.length);
-        System.arraycopy(suffix, 0, combined, combined.length - suffix.length, suffix.length);
-        return combined;
     }
 
     /**

@@ -53,6 +53,14 @@ final class TxnExecutor {
             return isWritten || oldRow == null ? newValue : KvRowCodec.value(oldRow);
         }
 
+        /** Returns the current value without copying it. The value of a missing key is empty. */
+        ByteBuffer valueView() {
+            if (isWritten || oldRow == null) {
+                return ByteBuffer.wrap(newValue == null ? EMPTY : newValue);
+            }
+            return ByteBuffer.wrap(oldRow).position(KvRowCodec.valueOffset(oldRow));
+        }
+
         boolean hasValue(byte[] expected) {
             if (isWritten || oldRow == null) {
                 return Arrays.equals(newValue, expected);
@@ -165,8 +173,8 @@ final class TxnExecutor {
     }
 
     private CachedWriteResult appendToValue(BufferedKey key, byte[] suffix) {
-        byte[] oldValue = key.exists() ? key.value() : EMPTY;
-        int length = oldValue.length + suffix.length;
+        ByteBuffer oldValue = key.valueView();
+        int length = oldValue.remaining() + suffix.length;
         if (length > Limits.MAX_VALUE_BYTES) {
             return new CachedWriteResult(CachedWriteResult.VALUE_TOO_LARGE, length, index);
         }

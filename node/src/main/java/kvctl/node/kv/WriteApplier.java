@@ -264,26 +264,20 @@ public final class WriteApplier {
         if (!conditionHolds) {
             return new CachedWriteResult(CachedWriteResult.UNCHANGED, version, index, shard.version);
         }
-        byte[] value = switch (write.op()) {
-            case PUT, CAS, DELETE -> write.value();
-            case APPEND -> KvRowCodec.valueWithSuffix(old, write.value());
-            case GET, SCAN -> throw new IllegalArgumentException(write.op() + " is not a write");
-        };
-        if (value.length > Limits.MAX_VALUE_BYTES) {
-            return new CachedWriteResult(CachedWriteResult.VALUE_TOO_LARGE, value.length, index);
+        boolean extendsOldValue = old != null && write.op() == Op.APPEND;
+        int valueBytes = write.value().length + (extendsOldValue ? old.length - KvRowCodec.valueOffset(old) : 0);
+        if (valueBytes > Limits.MAX_VALUE_BYTES) {
+            return new CachedWriteResult(CachedWriteResult.VALUE_TOO_LARGE, valueBytes, index);
         }
         shard.version++;
         if (write.op() == Op.DELETE) {
             keys.delete(shard, key, old);
+        } else if (extendsOldValue) {
+            keys.append(shard, key, old, write.value());
         } else {
-            keys.replaceValue(
-                    shard,
-                    key,
-                    old,
-                    value,
-                    write.op().extendsValue() ? KvRowCodec.expiryMs(old) : KvRowCodec.NO_EXPIRY);
+            keys.replaceValue(shard, key, old, write.value(), KvRowCodec.NO_EXPIRY);
         }
-        return new CachedWriteResult(CachedWriteResult.WRITTEN, shard.version, index, value.length);
+        return new CachedWriteResult(CachedWriteResult.WRITTEN, shard.version, index, valueBytes);
     }
 
     /**
