@@ -8,6 +8,7 @@ import java.util.NoSuchElementException;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
+import kvctl.protocol.Internal;
 import kvctl.protocol.Response;
 import org.jspecify.annotations.Nullable;
 
@@ -72,6 +73,12 @@ public final class Scan implements Iterable<Response.Row> {
      */
     public CompletableFuture<List<Response.Row>> next() {
         return readBatch();
+    }
+
+    /** Limits the number of rows in each page that is requested from now on. The limit must be positive. */
+    @Internal
+    public void limitPageRows(int maxRows) {
+        merger.limitPageRows(maxRows);
     }
 
     private CursorReadFuture<List<Response.Row>> readBatch() {

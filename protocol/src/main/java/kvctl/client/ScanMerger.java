@@ -65,6 +65,7 @@ final class ScanMerger {
     /** False once a node of an older release has rejected a page of more than {@link Limits#MAX_PAGE_ROWS} rows. */
     private volatile boolean canUseBulkPages = true;
 
+    private volatile int maxPageRows = Integer.MAX_VALUE;
     private @Nullable Result stalest;
 
     /** The lifetime id of the cluster that served the first page, or 0 if it is not known. */
@@ -108,6 +109,10 @@ final class ScanMerger {
     @Nullable
     Result stalestResult() {
         return stalest;
+    }
+
+    void limitPageRows(int maxRows) {
+        maxPageRows = maxRows;
     }
 
     void skipRemainingRows() {
@@ -221,7 +226,7 @@ final class ScanMerger {
     }
 
     private CompletableFuture<Void> fetchPage(Cursor cursor) {
-        int rows = choosePageRows(cursor);
+        int rows = Math.min(maxPageRows, choosePageRows(cursor));
         boolean isMerged = cursor.shardIds.size() > 1;
         CompletableFuture<Result> response = isMerged
                 ? requestMergedPage(cursor, rows)

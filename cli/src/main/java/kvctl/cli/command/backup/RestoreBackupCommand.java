@@ -19,6 +19,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.output.TemporaryFiles;
 import kvctl.cli.core.shell.CancellableInputStream;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.CongestionWindow;
 import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
@@ -64,12 +65,16 @@ public final class RestoreBackupCommand implements Callable<Integer> {
      */
     private static final int MAX_BATCH_BYTES = 256 << 10;
 
+    /** Batches shrink with the window down to this size, because other clients wait while a node applies a batch. */
+    private static final int MIN_BATCH_BYTES = 32 << 10;
+
     /** The limit on buffered bytes across all shards. When it is exceeded, all pending batches are sent. */
     private static final long MAX_PENDING_BYTES = 32 << 20;
 
-    /** The window of unanswered batches. A node may have to apply all of them in one event-loop iteration. */
+    /** The largest window of batches. A node may have to apply all of them in one event-loop iteration. */
     private static final long MAX_IN_FLIGHT_COST_BYTES = 4 << 20;
 
+    private static final int MIN_IN_FLIGHT_BATCHES = 6;
     private static final int MAX_IN_FLIGHT_BATCHES = 64;
 
     /** The fixed cost of applying a row, expressed in bytes. */
@@ -92,6 +97,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
     private boolean onlyMissing;
 
     private ClusterConnection connection;
+    private CongestionWindow window;
     private KeyProgress progress;
     private BackupSummary summary;
     private int shards;
@@ -170,6 +176,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
             restoredKeys = 0;
             pendingBatches.clear(); // Discard batches left over from an interrupted earlier run of this command object.
             sentBatches.clear();
+            window = new CongestionWindow(MIN_IN_FLIGHT_BATCHES, MAX_IN_FLIGHT_BATCHES, MAX_IN_FLIGHT_COST_BYTES);
             pendingBytes = 0;
             summary.forEachRow(input, file, this::addToBatch);
             for (int shard : List.copyOf(pendingBatches.keySet())) {
@@ -286,7 +293,8 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         int shard = Shards.forKey(row.key(), shards);
         int bytes = row.key().length + row.value().length;
         Batch batch = pendingBatches.computeIfAbsent(shard, none -> new Batch());
-        if (batch.bytes > 0 && batch.bytes + bytes > MAX_BATCH_BYTES) {
+        int limitBytes = Math.max(MIN_BATCH_BYTES, MAX_BATCH_BYTES / MAX_IN_FLIGHT_BATCHES * window.sizeInRequests());
+        if (batch.bytes > 0 && batch.bytes + bytes > limitBytes) {
             sendBatch(shard);
             batch = new Batch();
             pendingBatches.put(shard, batch);
@@ -303,18 +311,13 @@ public final class RestoreBackupCommand implements Callable<Integer> {
     private void sendBatch(int shard) {
         Batch batch = pendingBatches.remove(shard);
         pendingBytes -= batch.bytes;
-        while (!sentBatches.isEmpty()
-                && (sentBatches.size() == MAX_IN_FLIGHT_BATCHES
-                        || inFlightCostBytes() + batch.costBytes() > MAX_IN_FLIGHT_COST_BYTES)) {
+        while (!window.canSend(batch.costBytes())) {
             awaitOldestBatch();
         }
         shell.throwIfCancelled();
         submittedKeys += batch.rows.size();
         sentBatches.add(new SentBatch(shard, batch, requestRestore(shard, batch, null)));
-    }
-
-    private long inFlightCostBytes() {
-        return sentBatches.stream().mapToLong(sent -> sent.batch.costBytes()).sum();
+        window.recordRequest(batch.costBytes(), shell.clock().nowNs());
     }
 
     private CompletableFuture<Result> requestRestore(int shard, Batch batch, @Nullable RequestId id) {
@@ -358,6 +361,9 @@ public final class RestoreBackupCommand implements Callable<Integer> {
     }
 
     private void recordRestored(SentBatch sent, Result result) {
+        long nowNs = shell.clock().nowNs();
+        window.recordWrite(sent.shard, result.version(), result.valueBytes(), nowNs);
+        window.recordResponse(result.groupId(), nowNs);
         restoredKeys += result.valueBytes();
         sentKeys += sent.batch.rows.size();
         progress.update(sentKeys, summary.keys());

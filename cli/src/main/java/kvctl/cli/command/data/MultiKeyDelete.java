@@ -31,6 +31,9 @@ import org.jspecify.annotations.Nullable;
  * keys are reported at the end.
  */
 final class MultiKeyDelete {
+    /** A page must outlast the fetch of the next one. A larger page only delays other clients while a node reads it. */
+    private static final int WINDOWS_PER_PAGE = 2;
+
     private final Shell shell;
     private final Ack ack;
     private final boolean mustExist;
@@ -50,7 +53,7 @@ final class MultiKeyDelete {
         this.ack = ack;
         this.mustExist = mustExist;
         this.connection = shell.keyValueConnection();
-        this.pipeline = new RequestPipeline<>(connection, this::recordResult);
+        this.pipeline = new RequestPipeline<>(connection, shell.clock(), this::recordResult);
     }
 
     /**
@@ -109,6 +112,7 @@ final class MultiKeyDelete {
         }
         try (KeyProgress progress = new KeyProgress(shell, "deleted")) {
             while (!page.isEmpty() && pipeline.failure() == null) {
+                scan.limitPageRows(WINDOWS_PER_PAGE * pipeline.windowSize());
                 CompletableFuture<List<Response.Row>> nextPage = scan.next();
                 page.forEach(row -> sendDelete(row.key()));
                 progress.updateOnTerminal(deleted, count);

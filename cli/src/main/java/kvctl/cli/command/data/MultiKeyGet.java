@@ -48,7 +48,7 @@ final class MultiKeyGet {
     }
 
     private int readAll(List<byte[]> keys, Reads reads) {
-        RequestPipeline<byte[]> pipeline = new RequestPipeline<>(connection, this::printResult);
+        RequestPipeline<byte[]> pipeline = new RequestPipeline<>(connection, shell.clock(), this::printResult);
         for (byte[] key : keys) {
             pipeline.send(key, key, ASSUMED_RESPONSE_BYTES, () -> connection.getAsync(key, reads));
         }

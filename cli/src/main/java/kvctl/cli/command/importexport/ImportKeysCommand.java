@@ -158,7 +158,8 @@ public final class ImportKeysCommand implements Callable<Integer> {
         shell.applySettings(
                 shell.settings().withTimeout(shell.settings().timeoutOrDefault(DEFAULT_REQUEST_TIMEOUT_MS)));
         ClusterConnection connection = shell.keyValueConnection();
-        RequestPipeline<Integer> pipeline = new RequestPipeline<>(connection, (line, result) -> written++);
+        RequestPipeline<Integer> pipeline =
+                new RequestPipeline<>(connection, shell.clock(), (line, result) -> written++);
         Ack ack = shell.settings().ack();
         shell.setInFlightWrite("import of " + options.file());
         try (KeyProgress progress = new KeyProgress(shell, "written")) {

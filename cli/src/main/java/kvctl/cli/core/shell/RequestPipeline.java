@@ -9,38 +9,45 @@ import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import kvctl.client.KvException;
 import kvctl.client.Result;
+import kvctl.cluster.view.Time;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Pipelines requests: sends new ones while earlier ones are in flight, and processes the responses in request order.
  * Two requests for the same key are never in flight together, because the client does not guarantee their order.
- * Nothing more is sent after a failure.
+ * A {@link CongestionWindow} limits the requests in flight. Nothing more is sent after a failure.
  *
  * @param <T> the type of the label by which the caller identifies a request
  */
 public final class RequestPipeline<T> {
+    /** With fewer requests, too few writes share a sync, and the throughput falls steeply. */
+    private static final int MIN_IN_FLIGHT_REQUESTS = 128;
+
     private static final int MAX_IN_FLIGHT_REQUESTS = 1_000;
     private static final long MAX_IN_FLIGHT_BYTES = 8 << 20;
 
     private final ClusterConnection connection;
+    private final Time clock;
     private final BiConsumer<T, Result> resultHandler;
     private final ArrayDeque<PendingRequest<T>> inFlight = new ArrayDeque<>();
     private final Set<ByteBuffer> inFlightKeys = new HashSet<>();
-    private long bytes;
+    private final CongestionWindow window =
+            new CongestionWindow(MIN_IN_FLIGHT_REQUESTS, MAX_IN_FLIGHT_REQUESTS, MAX_IN_FLIGHT_BYTES);
     private T failedLabel;
     private @Nullable RuntimeException failure;
     private boolean hasUnknownOutcome;
 
-    private record PendingRequest<T>(T label, ByteBuffer key, long bytes, CompletableFuture<Result> response) {}
+    private record PendingRequest<T>(T label, ByteBuffer key, CompletableFuture<Result> response) {}
 
     /**
      * Creates an empty pipeline.
      *
      * @param resultHandler receives the result of each successful request
      */
-    public RequestPipeline(ClusterConnection connection, BiConsumer<T, Result> resultHandler) {
+    public RequestPipeline(ClusterConnection connection, Time clock, BiConsumer<T, Result> resultHandler) {
         this.connection = connection;
+        this.clock = clock;
         this.resultHandler = resultHandler;
     }
 
@@ -52,19 +59,21 @@ public final class RequestPipeline<T> {
      */
     public boolean send(T label, byte[] key, long size, Supplier<CompletableFuture<Result>> request) {
         ByteBuffer keyBuffer = ByteBuffer.wrap(key);
-        while (!inFlight.isEmpty()
-                && (inFlight.size() == MAX_IN_FLIGHT_REQUESTS
-                        || bytes + size > MAX_IN_FLIGHT_BYTES
-                        || inFlightKeys.contains(keyBuffer))) {
+        while (!window.canSend(size) || inFlightKeys.contains(keyBuffer)) {
             awaitOldestResponse();
         }
         if (failure != null) {
             return false;
         }
         inFlightKeys.add(keyBuffer);
-        bytes += size;
-        inFlight.add(new PendingRequest<>(label, keyBuffer, size, request.get()));
+        inFlight.add(new PendingRequest<>(label, keyBuffer, request.get()));
+        window.recordRequest(size, clock.nowNs());
         return true;
+    }
+
+    /** Returns the number of small requests that the pipeline currently keeps in flight. */
+    public int windowSize() {
+        return window.sizeInRequests();
     }
 
     /** Waits for the responses to all requests in flight. */
@@ -77,7 +86,6 @@ public final class RequestPipeline<T> {
     private void awaitOldestResponse() {
         PendingRequest<T> first = inFlight.remove();
         inFlightKeys.remove(first.key());
-        bytes -= first.bytes();
         Result result;
         try {
             result = connection.await(first.response());
@@ -85,8 +93,13 @@ public final class RequestPipeline<T> {
             failedLabel = failure == null ? first.label() : failedLabel;
             failure = failure == null ? e : failure;
             hasUnknownOutcome |= e instanceof KvException kv && kv.outcome() == KvException.Outcome.UNKNOWN;
+            window.recordResponse(Result.NO_GROUP, clock.nowNs());
             return;
         }
+        if (result.tag() != null && result.done()) {
+            window.recordWrite(result.shardId(), result.version(), 1, clock.nowNs());
+        }
+        window.recordResponse(result.groupId(), clock.nowNs());
         resultHandler.accept(first.label(), result);
     }
 
