@@ -9,6 +9,8 @@
 #   benchmark.sh tls             puts and gets without and with TLS
 #   benchmark.sh distance        bulk commands and large puts with a round trip of 60 ms (needs GNU date)
 #   benchmark.sh transfer [KEYS] a migration and a replica copy under load, at that distance (needs GNU date)
+#   benchmark.sh busy [JOB...]   the latency of small requests during each bulk job, on KEYS values of VALUE_BYTES
+#                                (about 5 minutes; needs Linux, a JDK, gcc and redis-benchmark)
 #
 # KVCTL is the executable, WARMUP and DURATION are seconds per measurement, and BASE_PORT is the first of up to six ports.
 set -eu
@@ -18,6 +20,7 @@ case ${1:-} in
   large) WARMUP=${WARMUP:-4} DURATION=${DURATION:-6} ;;
   distance) WARMUP=${WARMUP:-1} DURATION=${DURATION:-2} ;;
   transfer) WARMUP=${WARMUP:-2} DURATION=${DURATION:-10} ;;
+  busy) WARMUP=${WARMUP:-12} KEYS=${KEYS:-500000} VALUE_BYTES=${VALUE_BYTES:-1000} ;;
 esac
 KVCTL=${KVCTL:-kvctl} WARMUP=${WARMUP:-30} DURATION=${DURATION:-6} BASE_PORT=${BASE_PORT:-7101}
 KVCTL_HOME=$(mktemp -d)
@@ -161,7 +164,63 @@ run_size() {
   time_command backup backup -
 }
 
+# Runs one job of the mode "busy". A job that has a throughput stores it in "rate".
+run_job() {
+  case $1 in
+    idle) sleep "$DURATION" ;;
+    busy-cpu) (for _ in 1 2 3; do timeout "$DURATION" sh -c 'while :; do :; done' & done; wait) ;;
+    join) last_group=$((last_group + 1)); "$KVCTL" -q join "g$last_group" --wait ;;
+    leave) "$KVCTL" -q leave "g$last_group" --wait ;;
+    replace) LD_PRELOAD=$preload "$KVCTL" -q node replace n3 --yes ;;
+    backup) "$KVCTL" -q backup "$KVCTL_HOME/out.backup" ;;
+    verify) "$KVCTL" -q cluster verify ;;
+    load) "$KVCTL" -q import "$KVCTL_HOME/load.tsv" ;;
+    purge) "$KVCTL" -q delete --prefix load: --yes ;;
+    appends)
+      head -c 3000000 /dev/zero | "$KVCTL" -q put long -
+      result=$(redis-benchmark -p "$BASE_PORT" -n 1000 -c 16 --csv APPEND long 0123456789)
+      rate=$(printf '%s\n' "$result" | tail -n 1 | cut -d '"' -f 4)
+      ;;
+    reads)
+      result=$("$KVCTL" -q bench --mix 100/0 --clients 64 --keys "$KEYS" --value-size "$VALUE_BYTES" \
+        --warmup 2s --duration "${DURATION}s" -o tsv)
+      rate=$(printf '%s\n' "$result" | column ops_per_s | tail -n 1)
+      ;;
+    cold-*) touch "$SLOW_FLAG"; run_job "${1#cold-}"; rm "$SLOW_FLAG" ;;
+    *) echo "There is no job named $1." >&2; exit 2 ;;
+  esac
+}
+
+# In a job named cold-JOB, each read of a table file takes 1 ms longer.
+run_busy() {
+  [ $# -gt 0 ] || set -- idle busy-cpu join leave replace backup verify load purge appends reads cold-reads cold-join
+  export SLOW_FLAG="$KVCTL_HOME/slow" READ_US=1000
+  last_group=2 preload=
+  case $* in *cold-*)
+    preload=$KVCTL_HOME/slow-reads.so
+    gcc -O2 -shared -fPIC -o "$preload" "$(dirname "$0")/slow-reads.c" -ldl
+  esac
+  awk -v count=$((KEYS / 5)) -v bytes="$VALUE_BYTES" \
+    'BEGIN { for (i = 0; i < count; i++) printf "load:%d\t%0" bytes "d\n", i, i }' >"$KVCTL_HOME/load.tsv"
+  (export LD_PRELOAD="$preload"; new_cluster)
+  "$KVCTL" -q bench --fill --keys "$KEYS" --value-size "$VALUE_BYTES" --clients 256 --timeout 30s >/dev/null
+  mkfifo "$KVCTL_HOME/probe"
+  java -XX:TieredStopAtLevel=1 "$(dirname "$0")/LatencyProbe.java" "$BASE_PORT" <"$KVCTL_HOME/probe" &
+  {
+    sleep "$WARMUP"
+    for job in "$@"; do
+      rate=
+      echo
+      run_job "$job" >/dev/null
+      printf '%s\t%s\n' "$job" "$rate"
+      sleep $((WARMUP / 3))
+    done
+  } >"$KVCTL_HOME/probe"
+  wait $!
+}
+
 case ${1:-} in
+  busy) shift; run_busy "$@"; exit ;;
   ycsb) run_ycsb "${2:-200000}"; exit ;;
   distance) run_distance; exit ;;
   transfer) run_transfer "${2:-30000}"; exit ;;
@@ -225,7 +284,7 @@ EOF
     done
     ;;
   *)
-    echo "usage: $0 [ycsb [RECORDS] | comparison | large | size KEYS... | features | tls | distance | transfer [KEYS]]" >&2
+    echo "usage: $0 [ycsb [RECORDS] | comparison | large | size KEYS... | features | tls | distance | transfer [KEYS] | busy [JOB...]]" >&2
     exit 2
     ;;
 esac
