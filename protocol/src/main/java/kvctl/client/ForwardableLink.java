@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * A connection to a node that another node forwards if the client cannot reach it directly. The forwarding node only
  * copies bytes, so the layers above see one connection to the target, whichever path it takes. A forwarded connection
- * that is in use keeps trying the direct path, and switches to it without losing a response.
+ * that is in use keeps trying the direct path, and switches to it without losing a response. If it is slow, it
+ * also tries the other forwarding nodes, because its own may be the faulty one.
  *
  * <p>If no path works, the listener receives the failure of the direct one. This class is confined to the transport's
  * event loop.
@@ -26,6 +27,9 @@ final class ForwardableLink implements Transport.Link {
 
         /** Connects through the forwarding node with this index, which is less than {@link #countForwarders}. */
         Transport.Link connectThrough(int index, Transport.Listener listener);
+
+        /** Connects through the forwarding node that follows the last one used. There must be at least one. */
+        Transport.Link connectThroughNext(Transport.Listener listener);
 
         /** Returns the time that forwarding nodes have needed for a handshake, which tells how distant they are. */
         long handshakeMs();
@@ -45,6 +49,12 @@ final class ForwardableLink implements Transport.Link {
     private final Transport.Listener listener;
     private @Nullable Path direct;
     private @Nullable Path forwarded;
+
+    /** A second forwarded path, which is either on trial, or has been replaced and awaits its last responses. */
+    private @Nullable Path spare;
+
+    /** The time by which the spare path must have opened to replace the slow one, or have delivered its responses. */
+    private long spareDeadlineMs;
 
     /** The path that carries new requests, or null until one has opened. */
     private @Nullable Path current;
@@ -115,6 +125,9 @@ final class ForwardableLink implements Transport.Link {
 
     @Override
     public boolean send(Frame.Ask request) {
+        if (spare != null && scheduler.nowMs() > spareDeadlineMs) {
+            closeSpare();
+        }
         if (forwarded != null) {
             long nowMs = scheduler.nowMs();
             if (isForwarded()) {
@@ -122,11 +135,31 @@ final class ForwardableLink implements Transport.Link {
                 if (nowMs >= nextDirectAttemptMs) {
                     connectDirectly();
                 }
+                forwarded.latency.onRequest(request, nowMs);
+                tryOtherForwarderIfSlow(nowMs);
             } else if (nowMs > forwardedDeadlineMs) {
                 closeForwarded();
             }
         }
-        return current.link.send(request);
+        boolean isSent = current.link.send(request);
+        current.unanswered += isSent ? 1 : 0;
+        return isSent;
+    }
+
+    private void tryOtherForwarderIfSlow(long nowMs) {
+        long slowMs = spare == null ? forwarded.latency.pollSlowLatencyMs(nowMs) : 0;
+        if (slowMs > 0 && dialer.countForwarders() > 1) {
+            spare = new Path();
+            spare.link = dialer.connectThroughNext(spare);
+            spareDeadlineMs = nowMs + slowMs / 2;
+        }
+    }
+
+    private void closeSpare() {
+        if (spare != null) {
+            spare.link.close();
+            spare = null;
+        }
     }
 
     @Override
@@ -139,6 +172,7 @@ final class ForwardableLink implements Transport.Link {
         scheduler.cancel(timer);
         closeDirect();
         closeForwarded();
+        closeSpare();
     }
 
     private void closeDirect() {
@@ -162,13 +196,17 @@ final class ForwardableLink implements Transport.Link {
 
     /** One connection, either direct or forwarded. */
     private final class Path implements Transport.Listener {
+        private final LatencySampler latency = new LatencySampler(scheduler.nowMs());
+        private int unanswered;
         private Transport.Link link;
         private long incarnation;
 
         @Override
         public void opened(HelloReply.Accepted hello) {
             incarnation = hello.incarnation();
-            if (equals(forwarded) && hello.nodeId() != dialer.nodeId()) {
+            if (equals(spare)) {
+                finishTrial();
+            } else if (equals(forwarded) && hello.nodeId() != dialer.nodeId()) {
                 // A load balancer has chosen a node of an older release, which ignores the request to forward.
                 link.close();
                 closed(Transport.Closed.LOST, "did not forward the connection");
@@ -186,13 +224,38 @@ final class ForwardableLink implements Transport.Link {
             }
         }
 
+        private void finishTrial() {
+            if (isForwarded() && incarnation == current.incarnation && scheduler.nowMs() <= spareDeadlineMs) {
+                spare = forwarded;
+                spareDeadlineMs = forwardedDeadlineMs;
+                forwarded = this;
+                current = this;
+            }
+            if (spare.unanswered == 0) {
+                closeSpare();
+            }
+        }
+
         @Override
         public void answered(long correlationId, Response response) {
+            unanswered--;
+            if (equals(forwarded)) {
+                latency.onResponse(correlationId, scheduler.nowMs());
+            } else if (equals(spare) && unanswered == 0) {
+                closeSpare();
+            }
             listener.answered(correlationId, response);
         }
 
         @Override
         public void closed(Transport.Closed kind, String reason) {
+            if (equals(spare)) {
+                spare = null;
+                if (unanswered > 0) {
+                    fail(kind, reason);
+                }
+                return;
+            }
             boolean isDirect = equals(direct);
             direct = isDirect ? null : direct;
             forwarded = isDirect ? forwarded : null;

@@ -2,6 +2,7 @@ package kvctl.client;
 
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.function.Supplier;
 import kvctl.protocol.Feature;
@@ -23,6 +24,7 @@ final class NodeDialer implements ForwardableLink.Dialer {
     private final ConnectionManager connections;
     private final NodeLink node;
     private final String address;
+    private int lastForwarderId;
 
     NodeDialer(Transport transport, ClientConfig config, ConnectionManager connections, NodeLink node) {
         this.transport = transport;
@@ -50,7 +52,19 @@ final class NodeDialer implements ForwardableLink.Dialer {
 
     @Override
     public Transport.Link connectThrough(int index, Transport.Listener listener) {
-        Handshake handshake = new Handshake(findForwarders().get(index).dialedAddress, node.nodeId, listener);
+        return connectThrough(findForwarders().get(index), listener);
+    }
+
+    @Override
+    public Transport.Link connectThroughNext(Transport.Listener listener) {
+        Comparator<NodeLink> roundRobin = Comparator.comparing((NodeLink other) -> other.nodeId <= lastForwarderId)
+                .thenComparingInt(other -> other.nodeId);
+        return connectThrough(Collections.min(findForwarders(), roundRobin), listener);
+    }
+
+    private Transport.Link connectThrough(NodeLink forwarder, Transport.Listener listener) {
+        lastForwarderId = forwarder.nodeId;
+        Handshake handshake = new Handshake(forwarder.dialedAddress, node.nodeId, listener);
         return transport.connect(handshake.dialedAddress, handshake, handshake);
     }
 

@@ -473,6 +473,26 @@ public class BadNodeScenarioTest {
     }
 
     @Test
+    void A13_clientLeavesAForwarderThatHasBecomeSlowWithoutAFailedRequest() {
+        start("nodes: 3\ngroups: 1\nmove_leaders: false");
+        pin(1, 1);
+        SimKvCluster.Client client = cluster.newClient();
+        client.transport().partitionFromNodes(Set.of(1, 3));
+        cluster.await(client.kv().putAsync(KEY, KEY), PROMISED_MS);
+        client.transport().partitionFromNodes(Set.of(1));
+        cluster.runFor(5_000);
+        cluster.await(client.kv().admin().statusAsync(3), PROMISED_MS);
+        inject("delay n1-n2 100ms");
+
+        long startUs = cluster.simulation().nowUs();
+        IntStream.range(0, 30).forEach(i -> cluster.await(client.kv().putAsync(KEY, KEY), 500));
+        assertThat(cluster.simulation().nowUs() - startUs)
+                .as("the time on the slow path")
+                .isGreaterThan(1_000_000);
+        cluster.await(client.kv().putAsync(KEY, KEY), 50);
+    }
+
+    @Test
     void A13_distantClientIsForwardedAfterTheDirectPathHasFailed() {
         startWithLeaderN1();
         SimKvCluster.Client client = cluster.withClientTimeout(PROMISED_MS).newClient();
