@@ -45,14 +45,14 @@ final class PreviousReleaseIT {
         old = new KvctlRunner(home, OldRelease.findOrBuild(OLD_COMMIT, "kvctl.previous"), BuildArtifacts.cdsCacheDir());
     }
 
-    private void startMixedCluster() throws Exception {
+    private void startMixedCluster(String groups) throws Exception {
         Path topology = Files.writeString(home.resolve("mixed.yaml"), """
                 cluster: mixed
                 base_port: %d
                 shards: 2
                 nodes: 4
-                groups: { old: [n1, n2], new: [n3, n4] }
-                """.formatted(current.basePort()));
+                groups: %s
+                """.formatted(current.basePort(), groups));
         old.startCluster("-f", topology.toString()).assertSuccess();
         run(current, "restart n3 n4");
         run(current, "wait healthy");
@@ -125,11 +125,26 @@ final class PreviousReleaseIT {
         run(old, "cluster verify");
     }
 
+    /** The shard is large enough for several DROP entries, which must delete the same rows in both releases. */
+    @Test
+    void replicasOfBothReleasesAreEqualAfterAMigration() throws Exception {
+        startMixedCluster("{ g1: [n1, n3], g2: [n2, n4] }");
+        run(current, "bench --fill --value-size 200 --clients 256 --keys " + KEYS);
+        run(current, "transfer g1 n3");
+        run(current, "transfer g2 n2");
+
+        for (String group : List.of("g2", "g1")) {
+            run(current, "move 0 " + group + " --wait");
+            run(old, "cluster verify");
+        }
+        assertThat(run(old, "export --no-header").lines()).hasSize(KEYS);
+    }
+
     /** The round trip is long enough to make the chunks grow. */
     @Tag("soak")
     @Test
     void shardsAndReplicasMoveBetweenReleasesInBothDirections() throws Exception {
-        startMixedCluster();
+        startMixedCluster("{ old: [n1, n2], new: [n3, n4] }");
         assertThat(findOldNodes(4)).containsExactly(true, true, false, false);
         run(current, "bench --fill --value-size 200 --clients 256 --keys " + KEYS);
         List<String> rows = run(old, "export --no-header").lines().toList();
