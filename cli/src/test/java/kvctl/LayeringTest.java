@@ -472,7 +472,7 @@ final class LayeringTest {
             "ClientFuture FutureCopies HostNameCheck HostNameLink LocalProcess SocketLink SocketTransport"
                     + " SslContextEngineFactory TaskScheduler TlsChannel Transport",
             // Links
-            "ConnectionManager ConnectionProbe ForwardableLink NodeDialer NodeLink",
+            "ConnectionManager ConnectionProbe ForwardableLink LatencySampler NodeDialer NodeLink",
             // Call state
             "Call ClientErrors ClientEventListener DeduplicationSession LoggingEventListener NodeQueue OutcomeTracker",
             // Policies

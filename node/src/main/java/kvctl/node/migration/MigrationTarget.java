@@ -187,9 +187,13 @@ final class MigrationTarget {
                 && !pacer.budget().tryStartSlice(step)) {
             return null;
         }
-        ShardMap.Group source = current.group(from);
         ControlMessage.ShardChunkRequest pull = new ControlMessage.ShardChunkRequest(
                 state.shardId(), current.number(), from, groupId, nodeId, state.cursor());
+        return sendUnlessLocal(pull, transfer, current.group(from), groupId);
+    }
+
+    private ControlMessage.@Nullable ShardChunkRequest sendUnlessLocal(
+            ControlMessage.ShardChunkRequest pull, IncomingTransfer transfer, ShardMap.Group source, int groupId) {
         prepareNextPullRequest(transfer, source);
         if (transfer.sourceNodeId != nodeId) {
             pacer.sender().send(transfer.sourceNodeId, chunkLimit(groupId));
