@@ -20,6 +20,9 @@ public final class BackgroundBudget {
     /** The bytes that take about a millisecond to apply. With its headers, a slice fits a reused network buffer. */
     public static final int SLICE_BYTES = 240 << 10;
 
+    /** The rows that take about as long, however small they are. */
+    public static final int SLICE_ROWS = 256;
+
     static final long MAX_WAIT_MS = 100;
     static final long OPEN_MS = 25;
 

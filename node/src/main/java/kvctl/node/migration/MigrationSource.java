@@ -30,6 +30,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class MigrationSource {
 
+    private static final int ROW_OVERHEAD_BYTES = 16;
+
     private final int nodeId;
     private final MultiRaft raft;
     private final SortedMap<Integer, KvStateMachine> machines;
@@ -193,7 +195,17 @@ final class MigrationSource {
         long maxBytes =
                 Math.min(limits.maxChunkBytes(), bytesPerS > 0 ? bytesPerS / 1000 * roundTripMs : Long.MAX_VALUE);
         int usualBytes = (int) Math.max(limits.chunkBytes(), Math.min(maxBytes, BackgroundBudget.SLICE_BYTES));
+        usualBytes = (int) Math.min(usualBytes, estimateSliceBytes(pull));
         return Math.min(linkBytes, CopyPacer.bytesForDistance(roundTripMs, usualBytes, maxBytes));
+    }
+
+    /** Returns the size of the rows that fit into a slice. Small rows take about as long to install as those of 1 kB. */
+    private long estimateSliceBytes(ControlMessage.ShardChunkRequest pull) {
+        ShardState state = machines.get(pull.fromGroupId()).shardState(pull.shardId());
+        boolean mustYield = pacer.budget().hasClients() && !KvStateMachine.isMigrationInCatchUpPhase(pull.cursor());
+        return mustYield && state.estimatedKeys() > BackgroundBudget.SLICE_ROWS
+                ? BackgroundBudget.SLICE_ROWS * (ROW_OVERHEAD_BYTES + state.estimatedBytes() / state.estimatedKeys())
+                : Long.MAX_VALUE;
     }
 
     /**
