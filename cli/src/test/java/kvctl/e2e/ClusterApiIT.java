@@ -96,6 +96,16 @@ final class ClusterApiIT {
     }
 
     @Test
+    void parallelClassesWithACommonBaseHaveTheirOwnClusters() throws Exception {
+        assertThat(run(
+                        TEST_CLASS_PATH,
+                        JUnitLauncherProgram.class,
+                        ClusterScenarios.FirstParallel.class.getName(),
+                        ClusterScenarios.SecondParallel.class.getName()))
+                .endsWith("4 passed, 0 failed\n");
+    }
+
+    @Test
     void failedRepairFailsOnlyOneTest() throws Exception {
         assertThat(runScenario(ClusterScenarios.Unrepairable.class))
                 .contains("FAILED closesTheCluster(")

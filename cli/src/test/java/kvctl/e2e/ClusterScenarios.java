@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import kvctl.client.AdminClient;
@@ -35,6 +36,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Test classes and programs that use the test kit as an application would. Only {@link ClusterApiIT} runs them. */
 final class ClusterScenarios {
@@ -288,6 +291,37 @@ final class ClusterScenarios {
             assertThat(client.get("a")).isEqualTo("2");
         }
     }
+
+    /** The base of two classes that run at the same time, as do their tests. */
+    @Execution(ExecutionMode.CONCURRENT)
+    abstract static class ParallelBase {
+        @RegisterExtension
+        static final ClusterExtension KVCTL =
+                new ClusterExtension(Cluster.builder().nodes(1));
+
+        private static final CyclicBarrier ALL_TESTS = new CyclicBarrier(4);
+
+        private final LocalCluster clusterOfConstructor = KVCTL.cluster();
+
+        @RepeatedTest(2)
+        void hasTheClusterOfItsClass(LocalCluster cluster, KvClient client) throws Exception {
+            client.incr("tests", 1);
+            ALL_TESTS.await(2, TimeUnit.MINUTES);
+            assertThat(client.get("tests")).isEqualTo("2");
+            assertThat(cluster).isSameAs(clusterOfConstructor).isSameAs(KVCTL.cluster());
+            assertThat(CompletableFuture.supplyAsync(KVCTL::cluster, task -> new Thread(task).start())
+                            .join())
+                    .isSameAs(cluster);
+            assertThatThrownBy(CompletableFuture.supplyAsync(
+                            KVCTL::cluster, task -> new Thread(null, task, "unrelated", 0, false).start())::join)
+                    .hasMessageContaining("Several test classes");
+            ALL_TESTS.await(2, TimeUnit.MINUTES);
+        }
+    }
+
+    static final class FirstParallel extends ParallelBase {}
+
+    static final class SecondParallel extends ParallelBase {}
 
     static final class InstanceField {
         @RegisterExtension

@@ -1,5 +1,6 @@
 package kvctl.e2e;
 
+import java.util.Map;
 import java.util.stream.Stream;
 import kvctl.cluster.local.ProcessRef;
 import org.junit.platform.engine.DiscoverySelector;
@@ -25,6 +26,13 @@ final class JUnitLauncherProgram {
                                                 : DiscoverySelectors.selectPackage(name))
                                         .toList())
                                 .filters(TagFilter.excludeTags(System.getProperty("excludedTags", "none")))
+                                .configurationParameters(Map.of(
+                                        "junit.jupiter.execution.parallel.enabled",
+                                        String.valueOf(args[0].endsWith("Parallel")),
+                                        "junit.jupiter.execution.parallel.config.strategy",
+                                        "fixed",
+                                        "junit.jupiter.execution.parallel.config.fixed.parallelism",
+                                        "8"))
                                 .build(),
                         listener);
         TestExecutionSummary summary = listener.getSummary();

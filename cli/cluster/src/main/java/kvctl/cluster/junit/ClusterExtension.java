@@ -1,7 +1,7 @@
 package kvctl.cluster.junit;
 
-import java.nio.file.Path;
-import java.util.ArrayList;
+import java.lang.reflect.Constructor;
+import java.lang.reflect.Method;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,15 +10,17 @@ import kvctl.client.KvClient;
 import kvctl.cluster.Cluster;
 import kvctl.cluster.ClusterBuilder;
 import kvctl.cluster.LocalCluster;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
+import org.junit.jupiter.api.extension.ConditionEvaluationResult;
+import org.junit.jupiter.api.extension.ExecutionCondition;
 import org.junit.jupiter.api.extension.ExtensionContext;
+import org.junit.jupiter.api.extension.InvocationInterceptor;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
-import org.opentest4j.TestAbortedException;
+import org.junit.jupiter.api.extension.ReflectiveInvocationContext;
 
 /**
  * A JUnit Jupiter extension that runs a {@link LocalCluster} for a test class and its {@code @Nested} classes.
@@ -44,19 +46,25 @@ import org.opentest4j.TestAbortedException;
  * <p>This class is thread-safe, but tests that share a cluster and inject faults must not run concurrently.
  */
 public final class ClusterExtension
-        implements BeforeAllCallback, BeforeEachCallback, AfterEachCallback, AfterAllCallback, ParameterResolver {
+        implements BeforeAllCallback,
+                BeforeEachCallback,
+                AfterEachCallback,
+                AfterAllCallback,
+                ParameterResolver,
+                ExecutionCondition,
+                InvocationInterceptor {
     private final ClusterBuilder builder;
 
     /**
-     * The classes and tests that are using the cluster, by unique id. The cluster is closed when the last one ends. The
-     * JUnit store is not used, because {@link #cluster()} has no context from which to reach it.
+     * The clusters of the running top-level classes, by unique id. There are several if parallel classes inherit the
+     * extension's field. The JUnit store is not used, because {@link #cluster()} has no context from which to reach it.
      */
-    private final Map<String, Scope> scopes = new HashMap<>();
+    private final Map<String, ClassCluster> clusters = new HashMap<>();
 
-    private @Nullable LocalCluster cluster;
+    private final InheritableThreadLocal<String> currentClassId = new InheritableThreadLocal<>();
 
-    /** The resources of one running test or test class. */
-    private record Scope(NodeLogCapture logs, List<KvClient> clients) {}
+    /** The cluster for the next class, which a static initializer may start before JUnit has named that class. */
+    private ClassCluster next;
 
     /** Creates an extension for a cluster with three nodes and one group. */
     public ClusterExtension() {
@@ -70,6 +78,7 @@ public final class ClusterExtension
      */
     public ClusterExtension(ClusterBuilder builder) {
         this.builder = Objects.requireNonNull(builder, "The builder must not be null; use Cluster.builder().");
+        this.next = new ClassCluster(builder);
     }
 
     /**
@@ -78,24 +87,22 @@ public final class ClusterExtension
      * result is valid until the current top-level test class ends, so a base class of several tests must not store it.
      *
      * @throws kvctl.text.UserException if a node fails to start
+     * @throws IllegalStateException if several classes are running, and none of them has created the calling thread
      */
-    public synchronized LocalCluster cluster() {
-        if (cluster == null) {
-            cluster = builder.start();
-        }
-        return cluster;
+    public LocalCluster cluster() {
+        return findCurrent().cluster();
     }
 
     /** Starts the cluster unless it is running. Called by JUnit. */
     @Override
     public void beforeAll(ExtensionContext context) {
-        openScope(context);
+        enter(context).openScope(context);
     }
 
     /** Starts the cluster unless it is running, and begins to capture the nodes' logs. Called by JUnit. */
     @Override
     public void beforeEach(ExtensionContext context) {
-        openScope(context);
+        enter(context).openScope(context);
     }
 
     /** Prints the logs if the test failed, closes the test's clients and repairs the cluster. Called by JUnit. */
@@ -119,73 +126,72 @@ public final class ClusterExtension
 
     /** Returns the cluster or a new client. Called by JUnit. */
     @Override
-    public synchronized Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
-        if (parameter.getParameter().getType() == LocalCluster.class) {
-            return cluster();
-        }
-        KvClient client = cluster().client();
-        openScope(context).clients().add(client);
-        return client;
+    public Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
+        ClassCluster current = enter(context);
+        return parameter.getParameter().getType() == LocalCluster.class
+                ? current.cluster()
+                : current.createClient(context);
     }
 
-    /** Returns the context's scope. It may exist already, because a constructor runs before the callbacks. */
-    private synchronized Scope openScope(ExtensionContext context) {
-        LocalCluster running = cluster();
-        return scopes.computeIfAbsent(context.getUniqueId(), id -> {
-            NodeLogCapture logs = new NodeLogCapture();
-            for (String node : running.nodes()) {
-                for (Path file : running.logFiles(node)) {
-                    logs.add(node + " " + file.getFileName(), file);
-                }
+    /** Tells {@link #cluster()} the current class before any extension's callback runs. Called by JUnit. */
+    @Override
+    public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
+        enter(context);
+        return ConditionEvaluationResult.enabled("kvctl disables no tests");
+    }
+
+    /** Tells {@link #cluster()} the current class on the thread that creates a test instance. Called by JUnit. */
+    @Override
+    public <T> T interceptTestClassConstructor(
+            Invocation<T> invocation, ReflectiveInvocationContext<Constructor<T>> constructor, ExtensionContext context)
+            throws Throwable {
+        enter(context);
+        return invocation.proceed();
+    }
+
+    /** Tells {@link #cluster()} the current class, because the thread may have run other tests since. Called by JUnit. */
+    @Override
+    public void interceptAfterAllMethod(
+            Invocation<Void> invocation, ReflectiveInvocationContext<Method> method, ExtensionContext context)
+            throws Throwable {
+        enter(context);
+        invocation.proceed();
+    }
+
+    /** Returns the cluster of the context's top-level class, and makes it the current thread's. */
+    private synchronized ClassCluster enter(ExtensionContext context) {
+        ExtensionContext topLevel = context;
+        while (topLevel.getParent().flatMap(ExtensionContext::getTestClass).isPresent()) {
+            topLevel = topLevel.getParent().orElseThrow();
+        }
+        currentClassId.set(topLevel.getUniqueId());
+        if (clusters.putIfAbsent(topLevel.getUniqueId(), next) == null) {
+            next = new ClassCluster(builder);
+        }
+        return clusters.get(topLevel.getUniqueId());
+    }
+
+    private synchronized ClassCluster findCurrent() {
+        ClassCluster current = clusters.get(currentClassId.get());
+        if (current != null) {
+            return current;
+        }
+        List<ClassCluster> running =
+                clusters.values().stream().filter(ClassCluster::isInUse).toList();
+        if (running.size() > 1) {
+            throw new IllegalStateException("Several test classes are running, and this thread belongs to none of them."
+                    + " Call cluster() on the test's thread, or declare a LocalCluster parameter.");
+        }
+        return running.isEmpty() ? next : running.get(0);
+    }
+
+    private void closeScope(ExtensionContext context) {
+        ClassCluster current = enter(context);
+        current.closeScope(context);
+        synchronized (this) {
+            if (!current.isInUse()) {
+                clusters.values().remove(current);
             }
-            return new Scope(logs, new ArrayList<>());
-        });
-    }
-
-    private synchronized void closeScope(ExtensionContext context) {
-        String id = context.getUniqueId();
-        Scope scope = scopes.get(id);
-        if (scope != null && hasFailed(context)) {
-            printLogs(context, scope);
         }
-        // Nested scopes are closed too, because JUnit skips the callbacks of a test whose constructor has failed.
-        for (String each : List.copyOf(scopes.keySet())) {
-            if (each.equals(id) || each.startsWith(id + "/")) {
-                scopes.remove(each).clients().forEach(KvClient::close);
-            }
-        }
-        if (cluster == null) {
-            return;
-        }
-        if (scopes.isEmpty()) {
-            closeCluster();
-            return;
-        }
-        try {
-            cluster.repair();
-        } catch (RuntimeException e) {
-            if (scope != null) {
-                printLogs(context, scope);
-            }
-            closeCluster(); // The next test gets a new cluster instead of failing too.
-            throw e;
-        }
-    }
-
-    private void closeCluster() {
-        LocalCluster unused = cluster;
-        cluster = null;
-        unused.close();
-    }
-
-    private static void printLogs(ExtensionContext context, Scope scope) {
-        System.err.print("kvctl node logs for " + context.getDisplayName() + ":\n"
-                + scope.logs().report());
-    }
-
-    private static boolean hasFailed(ExtensionContext context) {
-        return context.getExecutionException()
-                .filter(e -> !(e instanceof TestAbortedException))
-                .isPresent();
     }
 }
