@@ -21,8 +21,9 @@ usage: ./install.sh [--prefix DIR] [--library] [--test [--long | --soak]] [--hel
   --test     runs the unit tests, the simulators and a few tests with real
              processes; does not install kvctl.
   --long     with --test: runs the static checks and all tests that CI runs, and
-             first installs tmux, zsh, Chromium, Python, Redis, iproute2, Node.js
-             and npm if they are missing, and Wine with a Windows JDK if it can.
+             first installs tmux, zsh, Chromium, Python, Redis, iproute2, HAProxy,
+             Node.js and npm if they are missing, and Wine with a Windows JDK if
+             it can.
   --soak     like --long, with more seeds, all variants and the longest tests.
 END
 }
@@ -179,6 +180,7 @@ have mvn || missing="$missing maven"
 if [ $tests != short ]; then
   have tmux || missing="$missing tmux"
   [ "$(uname -s)" != Linux ] || have ip || [ -x /usr/sbin/ip ] || missing="$missing iproute2"
+  [ "$(uname -s)" != Linux ] || have haproxy || [ -x /usr/sbin/haproxy ] || missing="$missing haproxy"
   have zsh || missing="$missing zsh"
   have python3 || missing="$missing python3"
   have redis-server || missing="$missing redis"

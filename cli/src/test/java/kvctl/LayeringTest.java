@@ -470,7 +470,7 @@ final class LayeringTest {
             "ClientConfig Credentials KvException NodeVerifier Reads RequestId Result Seen SharedDeadline Timeouts TlsEngineFactory",
             // Transport
             "ClientFuture FutureCopies HostNameCheck HostNameLink LocalProcess SocketLink SocketTransport"
-                    + " SslContextEngineFactory TaskScheduler TlsChannel Transport",
+                    + " IoThreadWatchdog RequestIdHolder SslContextEngineFactory TaskScheduler TlsChannel Transport",
             // Links
             "ConnectionManager ConnectionProbe ForwardableLink LatencySampler NodeDialer NodeLink",
             // Call state

@@ -108,7 +108,8 @@ class ConnectionForwardingTest {
     void A13_onlyAClientIsForwardedAndOnlyToAConnectedMember() throws Exception {
         try (TestCluster cluster = createCluster(SETTINGS).startAll()) {
             awaitBothLeaders(cluster);
-            assertThat(firstReply(cluster, helloTo(2))).isInstanceOf(HelloReply.Refused.class);
+            assertThat(((HelloReply.Accepted) firstReply(cluster, helloTo(2))).name())
+                    .isEqualTo("n2");
             assertThat(firstReply(cluster, helloTo(99))).isInstanceOf(HelloReply.Refused.class);
             try (RawClient client = connectToN1(cluster, helloTo(1))) {
                 cluster.stop(1);

@@ -3,7 +3,6 @@ package kvctl.client;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import kvctl.protocol.Ack;
@@ -114,7 +113,7 @@ final class Call implements Runnable {
 
     private final @Nullable Ack ack;
     private final Function<Request.Tag, Request> requestFactory;
-    final CompletableFuture<Result> future;
+    final ClientFuture<Result> future;
     final long timeoutMs;
 
     /** The time for which a node may hold the request on purpose, and which therefore does not count as silence. */
@@ -203,7 +202,7 @@ final class Call implements Runnable {
 
     Response.@Nullable Code lastRejectionCode;
 
-    Call(Builder builder, CompletableFuture<Result> future, Consumer<Call> onSubmit) {
+    Call(Builder builder, ClientFuture<Result> future, Consumer<Call> onSubmit) {
         this.onSubmit = onSubmit;
         this.future = future;
         this.internal = builder.internal;
@@ -228,6 +227,7 @@ final class Call implements Runnable {
         if (builder.requestId != null) {
             this.tag = builder.requestId.toProtocolTag();
         }
+        future.requestId = isWrite ? new RequestIdHolder(tag) : null;
     }
 
     /**

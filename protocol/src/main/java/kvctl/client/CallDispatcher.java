@@ -229,8 +229,13 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
                 await(call, State.AWAITING_WINDOW, call.deadlineMs);
                 return;
             }
-            call.session = session;
             call.tag = session.allocateRequestId();
+            if (call.future.requestId.trySet(call.tag)) {
+                call.session = session;
+            } else {
+                session.markCompleted(call.tag.seq());
+                call.tag = call.future.requestId.pinnedTag();
+            }
         }
         if (call.request == null) {
             call.buildProtocolRequest(connections.sessionWatermark(call.shardId));
@@ -482,6 +487,9 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         call.useMigrationTarget ^= (call.wrongGroupCount > 0 || !isBusy) && router.isShardMigrating(call);
         scheduleRetry(call, nowMs + RetryPolicy.backoffMs(call, transport.random()));
         call.backoffs++;
+        if (!isBusy && call.backoffs > RetryPolicy.MAX_BACKOFFS_WITHOUT_REFRESH && !call.isPinnedToNode()) {
+            metadata.refreshMapIfGroupMayHaveChanged(call, nowMs);
+        }
     }
 
     private void scheduleRetry(Call call, long untilMs) {
@@ -540,7 +548,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
      * the write is retried with a new request id. Otherwise its outcome is unknown (HAZARDS E4).
      */
     private void renewSession(Call call, long rememberedFromMs) {
-        if (call.outcome.resolveExpiredAttempt()) {
+        if (call.outcome.resolveExpiredAttempt() && call.future.requestId.trySet(null)) {
             if (sessions.tryReplaceExpiredSession(call, rememberedFromMs)) {
                 resumeWaitingWrites(call.session);
             }
@@ -674,10 +682,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
                 last.activeIndex = call.activeIndex;
             }
         }
-        if (call.session != null) {
-            sessions.releaseSequenceNumber(call, failure);
-            resumeWaitingWrites(call.session);
-        }
+
         if (!call.internal) {
             onCallFinished.run();
         }
@@ -689,6 +694,12 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
                 events.onCallFailed(call, failure, connections);
             }
             call.future.completeExceptionally(failure);
+        }
+        if (call.session != null) {
+            // This follows the completion, so a caller that stops waiting either gets the result or pins the id in
+            // time.
+            sessions.releaseSequenceNumber(call, failure);
+            resumeWaitingWrites(call.session);
         }
         if (!isAdmitting) { // Avoid recursion when a dequeued call finishes immediately; the outer loop continues.
             isAdmitting = true;

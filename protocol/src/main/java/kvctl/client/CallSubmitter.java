@@ -6,6 +6,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import kvctl.net.InvariantMonitor;
@@ -111,7 +113,7 @@ final class CallSubmitter {
         return startKeyOperation(op, builder, key, value);
     }
 
-    CompletableFuture<Result> startTxn(Txn txn, @Nullable RequestId id) {
+    ClientFuture<Result> startTxn(Txn txn, @Nullable RequestId id) {
         Call.Builder builder = newTxnCall(txn);
         builder.requestId = id;
         return startCallIfValid(txn.problem(), builder);
@@ -167,17 +169,17 @@ final class CallSubmitter {
         return problem == null ? startCall(builder) : badRequest("An argument is invalid: " + problem + ".");
     }
 
-    private CompletableFuture<Result> startCallIfValid(@Nullable String validationError, Call.Builder builder) {
+    private ClientFuture<Result> startCallIfValid(@Nullable String validationError, Call.Builder builder) {
         return validationError == null ? startCall(builder) : badRequest(validationError);
     }
 
-    CompletableFuture<Result> badRequest(String message) {
-        CompletableFuture<Result> future = new ClientFuture<>(transport);
+    ClientFuture<Result> badRequest(String message) {
+        ClientFuture<Result> future = new ClientFuture<>(transport);
         future.completeExceptionally(KvException.notAppliedError(KvException.Code.BAD_REQUEST, message));
         return future;
     }
 
-    CompletableFuture<Result> startCall(Call.Builder builder) {
+    ClientFuture<Result> startCall(Call.Builder builder) {
         builder.timeoutMs = Math.min(builder.timeoutMs, requestTimeoutMs);
         builder.sharedDeadline = sharedDeadline;
         builder.submitter = this;
@@ -197,17 +199,62 @@ final class CallSubmitter {
         return isViewClosed.get();
     }
 
-    <T> T await(CompletableFuture<T> future) {
+    /**
+     * Checks the preconditions of a blocking method, before it sends anything. They apply even if a result is buffered:
+     * otherwise a loop on the I/O thread would fail only sometimes, and a slow reader would never notice an interrupt.
+     */
+    void checkMayBlock() {
+        requireOtherThread();
+        if (Thread.currentThread().isInterrupted()) {
+            throw ClientErrors.interruptedError();
+        }
+    }
+
+    private void requireOtherThread() {
         if (transport.inLoop()) {
             throw new IllegalStateException("a blocking method cannot be called on the client's I/O thread");
         }
+    }
+
+    /** Waits for an operation that has no side effects. */
+    <T> T awaitRead(CompletableFuture<T> future) {
+        if (!tryAwait(future)) {
+            throw Thread.currentThread().isInterrupted()
+                    ? ClientErrors.interruptedError()
+                    : ClientErrors.blockedIoThreadError();
+        }
+        return future.join();
+    }
+
+    <T> T await(CompletableFuture<T> future) {
+        if (!tryAwait(future)) {
+            RequestId id = future instanceof ClientFuture<T> own ? own.pinRequestId() : null;
+            // A write that has finished in the meantime may have released its id, so its result must be reported.
+            if (!future.isDone() || !tryAwait(future)) {
+                throw ClientErrors.abandonedWaitError(Thread.currentThread().isInterrupted(), id);
+            }
+        }
+        return future.join();
+    }
+
+    /** Returns true once the future has succeeded, and false if the wait is interrupted or seems to be deadlocked. */
+    private boolean tryAwait(CompletableFuture<?> future) {
+        requireOtherThread();
         try {
-            return future.get();
+            if (transport instanceof SocketTransport socket && future instanceof ClientFuture<?> own) {
+                socket.watchdog().awaitUnlessDeadlocked(own, requestTimeoutMs);
+                future.get(0, TimeUnit.MILLISECONDS);
+            } else {
+                future.get();
+            }
+            return true;
         } catch (ExecutionException e) {
             throw ClientErrors.unwrapKvException(e.getCause()).withCurrentStackTrace();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw ClientErrors.interruptedError();
+            return false;
+        } catch (TimeoutException e) {
+            return false;
         }
     }
 

@@ -24,6 +24,9 @@ final class ClientErrors {
     static final String BEHIND_SESSION = "Its data is older than what this client has already seen.";
 
     private static final int MAX_DISPLAYED_KEY_LENGTH = 40;
+    private static final String BLOCKED_IO_THREAD = "A callback has blocked the client's I/O thread";
+    private static final String BLOCKED_IO_THREAD_HINT =
+            "do not wait for the client while holding a lock that a callback takes, or use thenAcceptAsync";
 
     private ClientErrors() {}
 
@@ -55,9 +58,20 @@ final class ClientErrors {
         return new KvException(KvException.Code.UNKNOWN, KvException.Outcome.UNKNOWN, message, hint, id);
     }
 
+    /** Returns the error for an interrupted read, or for a write that was not sent because of an interrupt. */
     static KvException interruptedError() {
-        String message = "Interrupted while waiting for a response; a write may still be applied.";
-        return unknownOutcomeError(message, null, null);
+        return KvException.notAppliedError(KvException.Code.UNKNOWN, "Interrupted; the operation had no effect.");
+    }
+
+    static KvException blockedIoThreadError() {
+        return KvException.notAppliedError(KvException.Code.TIMED_OUT, BLOCKED_IO_THREAD + ".", BLOCKED_IO_THREAD_HINT);
+    }
+
+    /** Returns the error for a caller that has stopped waiting for a request, which continues without it. */
+    static KvException abandonedWaitError(boolean isInterrupted, @Nullable RequestId id) {
+        String cause = isInterrupted ? "Interrupted while waiting for a response" : BLOCKED_IO_THREAD;
+        return unknownOutcomeError(
+                cause + "; a write may still be applied.", isInterrupted ? null : BLOCKED_IO_THREAD_HINT, id);
     }
 
     static KvException createCallError(Call call, KvException.Code code, String message) {

@@ -105,16 +105,16 @@ final class ConnectionManager {
     private int nextEndpoint;
 
     /**
-     * The loopback address through which a remote node was reached, such as a port that a container publishes or SSH
-     * forwards; null if there is none. When it is set, the other nodes are also tried on loopback first, because their
-     * host names may not resolve here.
+     * The first <em>tunnel</em> that was found, or null. A tunnel is a loopback address that leads to a remote node, such
+     * as a container's published port or that of {@code ssh -L}. When there is one, the other nodes are also tried on
+     * loopback first, because their host names may not resolve here. <em>Forwarding</em> is only what a node does.
      */
-    private @Nullable String forwardedEndpoint;
+    private @Nullable String tunnelEndpoint;
 
-    private int forwardedNodeId;
+    private int tunnelNodeId;
 
-    /** Whether at least two remote nodes have been reached through loopback ports that are forwarded to them. */
-    private boolean hasMultipleForwards;
+    /** Whether at least two remote nodes have been reached through tunnels. */
+    private boolean hasMultipleTunnels;
 
     ConnectionManager(
             Transport transport,
@@ -296,7 +296,7 @@ final class ConnectionManager {
         NodeLink link = linkByAddress(node.host() + ":" + node.port());
         link.nodeId = node.nodeId();
         link.name = node.name();
-        link.forwardedAddress = portForwardedAddressOf(node);
+        link.tunnelAddress = findTunnelAddress(node);
         if (link.state == NodeLink.State.IDLE) {
             for (NodeLink other : linksByAddress.values()) {
                 if (other.nodeId == node.nodeId() && other.state == NodeLink.State.OPEN) {
@@ -308,24 +308,24 @@ final class ConnectionManager {
     }
 
     /**
-     * Returns the loopback address that may be port-forwarded to a remote node, or null if there is none to try. If
-     * several nodes in the shard map use the port that is known to be forwarded, only the node already reached through
+     * Returns the loopback address that may be a tunnel to a remote node, or null if there is none to try. If
+     * several nodes in the shard map use the port of the known tunnel, only the node already reached through
      * it gets that address.
      */
-    private @Nullable String portForwardedAddressOf(ShardMap.Node node) {
-        boolean isRemote = forwardedEndpoint != null && !isLoopbackHost(node.host());
-        if (!isRemote || forwardedEndpoint.endsWith(":" + node.port()) && node.nodeId() != forwardedNodeId) {
+    private @Nullable String findTunnelAddress(ShardMap.Node node) {
+        boolean isRemote = tunnelEndpoint != null && !isLoopbackHost(node.host());
+        if (!isRemote || tunnelEndpoint.endsWith(":" + node.port()) && node.nodeId() != tunnelNodeId) {
             return null;
         }
-        return forwardedEndpoint.substring(0, forwardedEndpoint.lastIndexOf(':') + 1) + node.port();
+        return tunnelEndpoint.substring(0, tunnelEndpoint.lastIndexOf(':') + 1) + node.port();
     }
 
-    private void detectPortForwarding(String address, int nodeId, ShardMap received) {
-        if (forwardedEndpoint == null && isLoopbackHost(address.substring(0, address.lastIndexOf(':')))) {
+    private void detectTunnel(String address, int nodeId, ShardMap received) {
+        if (tunnelEndpoint == null && isLoopbackHost(address.substring(0, address.lastIndexOf(':')))) {
             for (ShardMap.Node node : received.nodes()) {
                 if (node.nodeId() == nodeId && !isLoopbackHost(node.host())) {
-                    forwardedEndpoint = address;
-                    forwardedNodeId = nodeId;
+                    tunnelEndpoint = address;
+                    tunnelNodeId = nodeId;
                 }
             }
         }
@@ -373,7 +373,7 @@ final class ConnectionManager {
     void connect(NodeLink node, long nowMs) {
         node.state = NodeLink.State.CONNECTING;
         node.connectStartedMs = nowMs;
-        openConnection(node, node.forwardedAddress == null ? node.address : node.forwardedAddress);
+        openConnection(node, node.tunnelAddress == null ? node.address : node.tunnelAddress);
     }
 
     private void openConnection(NodeLink node, String address) {
@@ -413,7 +413,7 @@ final class ConnectionManager {
     boolean canBeForwardedTo(NodeLink node, String address) {
         return linksById.containsKey(node.nodeId)
                 && !map.isOfPrograms()
-                && (hasMultipleForwards || !address.equals(node.forwardedAddress) || node.state == NodeLink.State.OPEN);
+                && (hasMultipleTunnels || !address.equals(node.tunnelAddress) || node.state == NodeLink.State.OPEN);
     }
 
     String clusterId() {
@@ -506,8 +506,21 @@ final class ConnectionManager {
         }
         clusterId = hello.clusterId();
         lifetimeId = lifetimeId == 0 ? hello.lifetimeId() : lifetimeId;
+        if (map == null
+                && Feature.FORWARDING.isSupportedBy(hello.version())
+                && NodeDialer.findOtherNodeAt(node.address, hello) != 0) {
+            // The link now stands for the node that has this address in the map, which the responding node can reach.
+            node.link.close();
+            updateShardMap(hello.map());
+            openConnection(node, node.address);
+        } else {
+            markOpen(node, hello);
+        }
+    }
+
+    private void markOpen(NodeLink node, HelloReply.Accepted hello) {
         node.lifetimeId = hello.lifetimeId();
-        hasMultipleForwards |= node.dialedAddress.equals(node.forwardedAddress) && hello.nodeId() != forwardedNodeId;
+        hasMultipleTunnels |= node.dialedAddress.equals(node.tunnelAddress) && hello.nodeId() != tunnelNodeId;
         node.state = NodeLink.State.OPEN;
         node.handshakeMs = transport.nowMs() - node.connectStartedMs;
         node.nodeId = hello.nodeId();
@@ -523,7 +536,7 @@ final class ConnectionManager {
             linksById.put(node.nodeId, node);
         }
         if (hello.map() != null) {
-            detectPortForwarding(node.dialedAddress, hello.nodeId(), hello.map());
+            detectTunnel(node.dialedAddress, hello.nodeId(), hello.map());
             updateShardMap(hello.map());
         }
         health.onNodeResponded(node);
@@ -634,7 +647,7 @@ final class ConnectionManager {
      * Returns the node that a link last reached if the link's address is an alias, that is, not the node's address in
      * the shard map. Returns null otherwise.
      */
-    private ShardMap.@Nullable Node findNodeReachedByAlias(NodeLink link) {
+    ShardMap.@Nullable Node findNodeReachedByAlias(NodeLink link) {
         if (map != null) {
             for (ShardMap.Node node : map.nodes()) {
                 if (node.nodeId() == link.nodeId && !link.address.equals(node.host() + ":" + node.port())) {
@@ -671,15 +684,15 @@ final class ConnectionManager {
     }
 
     /**
-     * Handles a connection failure. If a forwarded loopback port led to the wrong node, or refused the connection while
-     * only one port is known to be forwarded, this falls back to the node's address in the shard map. A lost connection
-     * causes no fallback, because a port forwarder may close it when the node behind it is down.
+     * Handles a connection failure. If a presumed tunnel led to the wrong node, or refused the connection while only
+     * one tunnel is known, this falls back to the node's address in the shard map. A lost connection causes no fallback,
+     * because a tunnel may close it when the node behind it is down.
      */
     private void onConnectionFailed(NodeLink node, Transport.Closed kind, String reason) {
-        boolean triedForwardedPort =
-                node.state == NodeLink.State.CONNECTING && node.dialedAddress.equals(node.forwardedAddress);
-        boolean isNotForwarded = kind == Transport.Closed.REFUSED && !hasMultipleForwards;
-        if (triedForwardedPort && (isNotForwarded || kind.isPermanent())) {
+        boolean hasTriedTunnel =
+                node.state == NodeLink.State.CONNECTING && node.dialedAddress.equals(node.tunnelAddress);
+        boolean hasNoTunnel = kind == Transport.Closed.REFUSED && !hasMultipleTunnels;
+        if (hasTriedTunnel && (hasNoTunnel || kind.isPermanent())) {
             openConnection(node, node.address);
         } else {
             onDisconnected(node, kind, reason);

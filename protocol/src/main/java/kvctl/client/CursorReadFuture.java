@@ -14,6 +14,8 @@ import org.jspecify.annotations.Nullable;
  * caller may never look at it again.
  */
 final class CursorReadFuture<T> extends ClientFuture<T> {
+    private static final long CALLBACK_WAIT_MS = 2;
+
     /**
      * The result that the watch or scan produced. The future holds a different value if the application completed the
      * future itself first.
@@ -48,21 +50,29 @@ final class CursorReadFuture<T> extends ClientFuture<T> {
     }
 
     /**
-     * Checks the preconditions of a blocking read. They apply even if a result is buffered: otherwise a loop on the I/O
-     * thread would fail only sometimes, and a slow reader, which never waits, would never notice an interrupt.
+     * Runs the action that completes this read on a new stack. If the caller has not attached its callback by then, the
+     * action waits briefly, because the callback would otherwise run on the caller's stack after all.
      */
-    static void checkMayBlock(KvClient client) {
-        // This throws on the I/O thread, and otherwise returns immediately.
-        client.await(completedFuture(null));
-        if (Thread.currentThread().isInterrupted()) {
-            throw ClientErrors.interruptedError();
+    void completeLater(CallSubmitter calls, Runnable action) {
+        TaskScheduler scheduler = calls.dispatcher.scheduler;
+        boolean isRunning = calls.transport.execute(() -> {
+            if (getNumberOfDependents() > 0) {
+                action.run();
+            } else {
+                scheduler.schedule(scheduler.nowMs() + CALLBACK_WAIT_MS, action, action);
+            }
+        });
+        if (!isRunning && calls.transport instanceof SocketTransport socket) {
+            socket.executeAfterStop(action, CALLBACK_WAIT_MS);
+        } else if (!isRunning) {
+            action.run();
         }
     }
 
     /** Blocks until this read completes. If the wait fails, cancels the read so that the next one can start. */
     T awaitOrCancel(KvClient client) {
         try {
-            return client.await(this);
+            return client.calls.awaitRead(this);
         } catch (RuntimeException e) {
             cancel(false);
             throw e;
@@ -94,17 +104,22 @@ final class CursorReadFuture<T> extends ClientFuture<T> {
         return claimed && isResultReceived();
     }
 
+    /** Ends this read if the caller has given up on it. Futures that depend on it may run their callbacks. */
+    void cancelIfAbandoned() {
+        if (!isResultStillWanted()) {
+            super.cancel(false);
+        }
+    }
+
     /**
-     * Ends this read of the watch or scan, because the caller is starting the next one.
+     * Returns whether the caller received the result, before the next read starts.
      *
-     * @return whether the caller received the result
-     * @throws IllegalStateException if the caller is still waiting for it
+     * @throws IllegalStateException if the read is still pending
      */
-    boolean finishAndCheckReceived() {
-        if (isResultStillWanted() && !isDone()) {
+    boolean checkReceived() {
+        if (!isDone()) {
             throw new IllegalStateException("The previous read is still pending: wait for its future, or cancel it.");
         }
-        super.cancel(false);
         return isResultReceived();
     }
 

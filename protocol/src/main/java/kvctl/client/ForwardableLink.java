@@ -25,6 +25,12 @@ final class ForwardableLink implements Transport.Link {
         /** Returns the number of nodes that could forward a connection now. */
         int countForwarders();
 
+        /** Returns how often to try forwarding after the direct path has failed. */
+        int maxForwardAttempts();
+
+        /** Returns whether the node's address has led to another node of its cluster, as a tunnel on that port does. */
+        boolean isMisdirected(HelloReply.Accepted hello);
+
         /** Connects through the forwarding node with this index, which is less than {@link #countForwarders}. */
         Transport.Link connectThrough(int index, Transport.Listener listener);
 
@@ -210,6 +216,11 @@ final class ForwardableLink implements Transport.Link {
                 // A load balancer has chosen a node of an older release, which ignores the request to forward.
                 link.close();
                 closed(Transport.Closed.LOST, "did not forward the connection");
+            } else if (current == null && dialer.isMisdirected(hello)) {
+                link.close();
+                closed(
+                        Transport.Closed.LOST,
+                        "is not the node at its address, which identifies itself as " + hello.name());
             } else if (current == null) {
                 current = this;
                 scheduler.cancel(timer);
@@ -274,7 +285,7 @@ final class ForwardableLink implements Transport.Link {
             directFailure = kind;
             directProblem = reason;
             // A client that does not trust the node, or is not allowed to use it, must not reach it another way.
-            remainingAttempts = kind == Transport.Closed.FORBIDDEN ? 0 : Math.min(2, dialer.countForwarders());
+            remainingAttempts = kind == Transport.Closed.FORBIDDEN ? 0 : dialer.maxForwardAttempts();
             tryNextForwarder();
         }
     }

@@ -14,7 +14,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Reads are linearizable and writes wait for a majority, unless a view or the cluster's topology selects a weaker
  * level. A compare-and-set, an increment, a write with a TTL and a transaction always wait for a majority.
  *
- * <p>A blocking method throws an {@link IllegalStateException} on the client's I/O thread. An asynchronous write
+ * <p>A blocking method throws an {@link IllegalStateException} on the client's I/O thread, and a
+ * {@link KvException} on an interrupted thread. It sends nothing in either case.
+ *
+ * <p>Cancelling a future does not withdraw its request. An asynchronous write
  * accepts at most one {@link RequestId}, with which it safely repeats a write whose outcome is unknown.
  */
 public abstract sealed class KeyValueOperations permits KvClient {
@@ -44,7 +47,8 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails
      */
     public Result getWithVersion(String key) {
-        return calls.await(getWithVersionAsync(key));
+        calls.checkMayBlock();
+        return calls.awaitRead(getWithVersionAsync(key));
     }
 
     /**
@@ -54,7 +58,8 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails
      */
     public Result get(byte[] key) {
-        return calls.await(getAsync(key));
+        calls.checkMayBlock();
+        return calls.awaitRead(getAsync(key));
     }
 
     /**
@@ -94,6 +99,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result put(String key, String value) {
+        calls.checkMayBlock();
         return calls.await(putAsync(key, value));
     }
 
@@ -104,6 +110,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result put(byte[] key, byte[] value) {
+        calls.checkMayBlock();
         return calls.await(putAsync(key, value));
     }
 
@@ -147,6 +154,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result put(String key, String value, Duration ttl) {
+        calls.checkMayBlock();
         return calls.await(putAsync(key, value, ttl));
     }
 
@@ -158,6 +166,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result put(byte[] key, byte[] value, Duration ttl) {
+        calls.checkMayBlock();
         return calls.await(putAsync(key, value, ttl));
     }
 
@@ -192,6 +201,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result append(String key, String value) {
+        calls.checkMayBlock();
         return calls.await(appendAsync(key, value));
     }
 
@@ -202,6 +212,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result append(byte[] key, byte[] value) {
+        calls.checkMayBlock();
         return calls.await(appendAsync(key, value));
     }
 
@@ -244,6 +255,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result delete(String key) {
+        calls.checkMayBlock();
         return calls.await(deleteAsync(key));
     }
 
@@ -254,6 +266,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result delete(byte[] key) {
+        calls.checkMayBlock();
         return calls.await(deleteAsync(key));
     }
 
@@ -297,6 +310,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result delete(String key, long expectedVersion) {
+        calls.checkMayBlock();
         return calls.await(deleteAsync(key, expectedVersion));
     }
 
@@ -308,6 +322,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result delete(byte[] key, long expectedVersion) {
+        calls.checkMayBlock();
         return calls.await(deleteAsync(key, expectedVersion));
     }
 
@@ -354,6 +369,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result cas(String key, long expectedVersion, String value) {
+        calls.checkMayBlock();
         return calls.await(casAsync(key, expectedVersion, value));
     }
 
@@ -365,6 +381,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result cas(byte[] key, long expectedVersion, byte[] value) {
+        calls.checkMayBlock();
         return calls.await(casAsync(key, expectedVersion, value));
     }
 
@@ -415,6 +432,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result cas(String key, long expectedVersion, String value, Duration ttl) {
+        calls.checkMayBlock();
         return calls.await(casAsync(key, expectedVersion, value, ttl));
     }
 
@@ -427,6 +445,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result cas(byte[] key, long expectedVersion, byte[] value, Duration ttl) {
+        calls.checkMayBlock();
         return calls.await(casAsync(key, expectedVersion, value, ttl));
     }
 
@@ -467,6 +486,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public long incr(String key, long delta) {
+        calls.checkMayBlock();
         return calls.await(incrAsync(key, delta));
     }
 
@@ -478,6 +498,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public long incr(byte[] key, long delta) {
+        calls.checkMayBlock();
         return calls.await(incrAsync(key, delta));
     }
 
@@ -510,6 +531,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result txn(Txn txn) {
+        calls.checkMayBlock();
         return calls.await(txnAsync(txn));
     }
 
@@ -573,7 +595,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
     }
 
     private CompletableFuture<Long> startIncr(byte[] key, long delta, @Nullable RequestId id) {
-        return calls.startTxn(Txn.of(Txn.Write.incr(key, delta)), id).thenApply(Result::sum);
+        return calls.startTxn(Txn.of(Txn.Write.incr(key, delta)), id).mapResult(Result::sum);
     }
 
     private static @Nullable RequestId atMostOne(RequestId @Nullable [] ids) {

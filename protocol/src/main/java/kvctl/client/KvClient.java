@@ -113,6 +113,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      * @throws KvException if the watch cannot be established
      */
     public Watch watch(String key) {
+        calls.checkMayBlock();
         return awaitEstablished(watch(KeyEvent.Scope.KEY, key, null));
     }
 
@@ -123,6 +124,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      * @throws KvException if the watch cannot be established
      */
     public Watch watch(byte[] key) {
+        calls.checkMayBlock();
         return awaitEstablished(watch(KeyEvent.Scope.KEY, key, null));
     }
 
@@ -133,6 +135,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      * @throws KvException if the watch cannot be established
      */
     public Watch watchPrefix(String prefix) {
+        calls.checkMayBlock();
         return awaitEstablished(watch(KeyEvent.Scope.PREFIX, prefix, null));
     }
 
@@ -143,6 +146,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      * @throws KvException if the watch cannot be established
      */
     public Watch watchPrefix(byte[] prefix) {
+        calls.checkMayBlock();
         return awaitEstablished(watch(KeyEvent.Scope.PREFIX, prefix, null));
     }
 
@@ -172,7 +176,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
 
     private Watch awaitEstablished(Watch watch) {
         try {
-            await(watch.begun());
+            calls.awaitRead(watch.begun());
             return watch;
         } catch (RuntimeException e) {
             watch.close();
@@ -191,7 +195,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      *     cluster is unavailable at the start or at the end of the wait
      */
     public KvLock lock(String name, Duration ttl, Duration maxWait) {
-        CursorReadFuture.checkMayBlock(this);
+        calls.checkMayBlock();
         KvLock lock = requestLock(utf8(name, "name"), ttl, maxWait);
         try {
             await(lock.acquired());
@@ -295,7 +299,8 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      * Blocks until a future returned by this client completes, and returns its result.
      *
      * @throws KvException with the caller's stack trace if the future fails, or with an unknown outcome if the waiting
-     *     thread is interrupted
+     *     thread is interrupted. The request then continues. If the future is that of a write, and not one derived from
+     *     it, the exception has the request id.
      * @throws IllegalStateException if called on the client's I/O thread
      */
     public <T> T await(CompletableFuture<T> future) {
@@ -563,7 +568,13 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
         }
 
         KvClient build(Transport transport, System.Logger logger) {
-            return build(transport, new LoggingEventListener(logger, transport::nowMs, effectiveFailoverTimeoutMs()));
+            LoggingEventListener events =
+                    new LoggingEventListener(logger, transport::nowMs, effectiveFailoverTimeoutMs());
+            KvClient client = build(transport, events);
+            if (transport instanceof SocketTransport socket) {
+                socket.watchdog().startReporting(events::onIoThreadBlocked);
+            }
+            return client;
         }
 
         private long effectiveFailoverTimeoutMs() {

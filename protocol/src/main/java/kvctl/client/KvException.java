@@ -39,7 +39,7 @@ public final class KvException extends RuntimeException {
         TOO_OLD(5, true),
         /**
          * A write was sent, but no response arrived. It may have been applied, may be applied later, or may never be
-         * applied.
+         * applied. An interrupt has this code too, and its outcome says whether anything may have been written.
          */
         UNKNOWN(6, true),
         /** An internal error occurred, which indicates a bug in kvctl. */

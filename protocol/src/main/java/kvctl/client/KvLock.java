@@ -41,7 +41,7 @@ public final class KvLock implements AutoCloseable {
     private final CompletableFuture<KvException> lost;
     private final FutureCopies<Void> acquiredCopies;
     private final FutureCopies<KvException> lostCopies;
-    private final CompletableFuture<Boolean> released = new CompletableFuture<>();
+    private final CompletableFuture<Boolean> released;
     private final FutureCopies<Boolean> releasedCopies;
     private volatile LockAcquisition.@Nullable Grant grant;
     private volatile boolean isClosed;
@@ -60,6 +60,7 @@ public final class KvLock implements AutoCloseable {
         this.scheduler = client.calls.dispatcher.scheduler;
         this.acquired = new ClientFuture<>(transport);
         this.lost = new ClientFuture<>(transport);
+        this.released = new ClientFuture<>(transport);
         // The copy of a failed future has a CompletionException, which is what callbacks receive.
         this.acquiredCopies = new FutureCopies<>(transport, acquired.copy());
         this.lostCopies = new FutureCopies<>(transport, lost);
@@ -228,8 +229,8 @@ public final class KvLock implements AutoCloseable {
 
     /**
      * Releases the lock, or stops waiting for it. A key that belongs to another holder is never deleted. This method
-     * waits for the cluster's response, except on the client's I/O thread or an interrupted thread. It throws no
-     * exception: {@link #released} reports the result. Closing a lock again has no effect.
+     * waits for the cluster's response, also on an interrupted thread, but not on the client's I/O thread.
+     * It throws no exception: {@link #released} reports the result. Closing a lock again has no effect.
      */
     @Override
     public void close() {
@@ -241,11 +242,22 @@ public final class KvLock implements AutoCloseable {
                 released.completeExceptionally(clientClosedError());
             }
         } else if (!transport.inLoop()) {
+            awaitReleaseUninterruptibly();
+        }
+    }
+
+    private void awaitReleaseUninterruptibly() {
+        boolean wasInterrupted = false;
+        do {
+            wasInterrupted |= Thread.interrupted();
             try {
                 client.await(released);
             } catch (KvException failedOrInterrupted) {
-                // After an interrupt, the release continues in the background, and the thread keeps its status.
+                // The future reports a failed release.
             }
+        } while (Thread.currentThread().isInterrupted());
+        if (wasInterrupted) {
+            Thread.currentThread().interrupt();
         }
     }
 

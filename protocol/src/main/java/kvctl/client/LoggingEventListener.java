@@ -41,6 +41,7 @@ final class LoggingEventListener extends ClientEventListener {
     private final long failoverTimeoutMs;
     private final RateLimiter debugLimiter = new RateLimiter(MAX_DEBUG_MESSAGES_PER_SECOND, 1000);
     private final RateLimiter outageLimiter = new RateLimiter(MAX_WARNINGS_PER_MINUTE, MINUTE_MS);
+    private final RateLimiter blockedThreadLimiter = new RateLimiter(MAX_WARNINGS_PER_MINUTE, MINUTE_MS);
     private final Map<String, RateLimiter> limitersByNode = new HashMap<>();
 
     /** The nodes that have not responded since a warning about them, by name, or by address if it is unknown. */
@@ -200,6 +201,21 @@ final class LoggingEventListener extends ClientEventListener {
     @Override
     void onTransportFailure(Throwable cause) {
         log(Level.ERROR, "The client has stopped because of an internal error.", cause);
+    }
+
+    /** Logs where the I/O thread is blocked. Only the watchdog's thread calls this method. */
+    void onIoThreadBlocked(StackTraceElement[] stack) {
+        if (blockedThreadLimiter.tryAcquire(clockMs.getAsLong())) {
+            Exception location = new Exception("The stack of the client's I/O thread");
+            location.setStackTrace(stack);
+            log(
+                    Level.WARNING,
+                    "The client's I/O thread has been blocked for "
+                            + ClientErrors.formatSeconds(IoThreadWatchdog.WARNING_DELAY_MS)
+                            + ", which suspends all requests, timeouts and locks. Run slow callbacks on another thread,"
+                            + " for example with thenAcceptAsync.",
+                    location);
+        }
     }
 
     private static String describeLastRejection(Call call) {

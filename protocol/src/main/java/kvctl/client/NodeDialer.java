@@ -9,15 +9,21 @@ import kvctl.protocol.Feature;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Opens connections to one address of a node, either directly or through the other nodes that the client is connected
- * to. It is confined to the transport's event loop.
+ * Opens connections to one address of a node, either directly or through another node.
+ * It is confined to the transport's event loop.
  */
 final class NodeDialer implements ForwardableLink.Dialer {
     /** The pause after a failure to forward. A node that is down would otherwise double the connection attempts. */
     private static final long FORWARD_RETRY_DELAY_MS = 1_000;
+
+    private static final int MAX_ATTEMPTS = 2;
+
+    /** Each connection to a load balancer may reach another node, so the same address is worth several attempts. */
+    private static final int MAX_ATTEMPTS_THROUGH_ALIAS = 3;
 
     private final Transport transport;
     private final ClientConfig config;
@@ -25,6 +31,7 @@ final class NodeDialer implements ForwardableLink.Dialer {
     private final NodeLink node;
     private final String address;
     private int lastForwarderId;
+    private boolean wasMisdirected;
 
     NodeDialer(Transport transport, ClientConfig config, ConnectionManager connections, NodeLink node) {
         this.transport = transport;
@@ -41,13 +48,43 @@ final class NodeDialer implements ForwardableLink.Dialer {
 
     @Override
     public Transport.Link connectDirectly(Transport.Listener listener) {
-        Handshake handshake = new Handshake(address, 0, listener);
+        Handshake handshake = new Handshake(node, 0, listener);
         return transport.connect(address, handshake, handshake);
     }
 
     @Override
     public int countForwarders() {
         return findForwarders().size();
+    }
+
+    @Override
+    public int maxForwardAttempts() {
+        List<NodeLink> forwarders = findForwarders();
+        return forwarders.stream().anyMatch(other -> connections.findNodeReachedByAlias(other) != null)
+                ? MAX_ATTEMPTS_THROUGH_ALIAS
+                : Math.min(MAX_ATTEMPTS, forwarders.size());
+    }
+
+    @Override
+    public boolean isMisdirected(HelloReply.Accepted hello) {
+        return node.nodeId != 0
+                && hello.lifetimeId() == connections.lifetimeId()
+                && findOtherNodeAt(address, hello) == node.nodeId;
+    }
+
+    /** Returns the node that has an address in the responding node's map, or 0 if none or that node itself has it. */
+    static int findOtherNodeAt(String address, HelloReply.Accepted hello) {
+        int otherId = 0;
+        for (ShardMap.Node each :
+                hello.map() == null ? List.<ShardMap.Node>of() : hello.map().nodes()) {
+            if (address.equals(each.host() + ":" + each.port())) {
+                if (each.nodeId() == hello.nodeId()) {
+                    return 0;
+                }
+                otherId = each.nodeId();
+            }
+        }
+        return otherId;
     }
 
     @Override
@@ -64,7 +101,7 @@ final class NodeDialer implements ForwardableLink.Dialer {
 
     private Transport.Link connectThrough(NodeLink forwarder, Transport.Listener listener) {
         lastForwarderId = forwarder.nodeId;
-        Handshake handshake = new Handshake(forwarder.dialedAddress, node.nodeId, listener);
+        Handshake handshake = new Handshake(forwarder, node.nodeId, listener);
         return transport.connect(handshake.dialedAddress, handshake, handshake);
     }
 
@@ -99,18 +136,39 @@ final class NodeDialer implements ForwardableLink.Dialer {
             }
         }
         Collections.rotate(forwarders, (int) (nowMs / FORWARD_RETRY_DELAY_MS));
-        return forwarders;
+        return forwarders.isEmpty() ? findForwardingEndpoints(nowMs) : forwarders;
+    }
+
+    /**
+     * Returns the configured endpoints, for a client without a usable direct connection. A proxy may have closed that
+     * connection because it was idle. The endpoint that has responded last comes first, and the others take turns.
+     */
+    private List<NodeLink> findForwardingEndpoints(long nowMs) {
+        List<NodeLink> endpoints = new ArrayList<>(connections.bootstrapEndpoints());
+        boolean mayLeadElsewhere = wasMisdirected || connections.findNodeReachedByAlias(node) != null;
+        endpoints.removeIf(other -> other.equals(node) && !mayLeadElsewhere
+                || other.nodeId != 0 && other.nodeId == config.colocatedNodeId()
+                || other.protocolVersion != 0 && !Feature.FORWARDING.isSupportedBy(other.protocolVersion));
+        if (!endpoints.isEmpty()) {
+            NodeLink latest = Collections.max(endpoints, Comparator.comparingLong(other -> other.lastAcceptedMs));
+            endpoints.remove(latest);
+            Collections.rotate(endpoints, (int) (nowMs / FORWARD_RETRY_DELAY_MS));
+            endpoints.add(0, latest);
+        }
+        return endpoints;
     }
 
     /** Creates the hello of one connection, whose token depends on the IP address that the transport has resolved. */
     private final class Handshake implements Supplier<Hello>, Transport.Listener {
+        private final NodeLink dialed;
         private final String dialedAddress;
         private final int forwardTo;
         private final Transport.Listener listener;
         private @Nullable String resolvedIp;
 
-        Handshake(String dialedAddress, int forwardTo, Transport.Listener listener) {
-            this.dialedAddress = dialedAddress;
+        Handshake(NodeLink dialed, int forwardTo, Transport.Listener listener) {
+            this.dialed = dialed;
+            this.dialedAddress = dialed.dialedAddress;
             this.forwardTo = forwardTo;
             this.listener = listener;
         }
@@ -133,6 +191,8 @@ final class NodeDialer implements ForwardableLink.Dialer {
 
         @Override
         public void opened(HelloReply.Accepted hello) {
+            dialed.lastAcceptedMs = transport.nowMs();
+            wasMisdirected |= forwardTo == 0 && isMisdirected(hello);
             listener.opened(hello);
         }
 

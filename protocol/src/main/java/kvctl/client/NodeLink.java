@@ -22,11 +22,11 @@ final class NodeLink {
 
     final String address;
 
-    /** A loopback address that may be forwarded to the node and is tried first, or null if there is none. */
+    /** A loopback address that may be a tunnel to the node and is tried first, or null if there is none. */
     @Nullable
-    String forwardedAddress;
+    String tunnelAddress;
 
-    /** The address of the latest connection attempt: either {@link #forwardedAddress} or {@link #address}. */
+    /** The address of the latest connection attempt: either {@link #tunnelAddress} or {@link #address}. */
     String dialedAddress;
 
     int nodeId;
@@ -55,6 +55,9 @@ final class NodeLink {
 
     /** The time that the current connection took to open. */
     long handshakeMs;
+
+    /** The time at which any node last accepted a connection to this link's own address. */
+    long lastAcceptedMs = Long.MIN_VALUE;
 
     long lastResponseMs = Long.MIN_VALUE;
     long lastFailureMs = Long.MIN_VALUE;
@@ -86,6 +89,7 @@ final class NodeLink {
 
     NodeLink(String address) {
         this.address = address;
+        this.dialedAddress = address;
         this.name = address;
     }
 

@@ -36,6 +36,12 @@ final class RetryPolicy {
         FOLLOW_NEW_TARGET
     }
 
+    /**
+     * After this many backoffs, a call also asks the nodes outside its group for the leader. During a replica move, the
+     * map lists the desired members, which may not know the present ones.
+     */
+    static final int MAX_BACKOFFS_WITHOUT_REFRESH = 6;
+
     private static final int MAX_IMMEDIATE_RETRIES = 3;
 
     /**

@@ -103,7 +103,7 @@ public final class Scan implements Iterable<Response.Row> {
     private final class RowIterator implements Iterator<Response.Row> {
         @Override
         public boolean hasNext() {
-            CursorReadFuture.checkMayBlock(client);
+            client.calls.checkMayBlock();
             if (iteratorRows.isEmpty()) {
                 iteratorRows.addAll(readBatch().awaitOrCancel(client));
             }
@@ -124,7 +124,10 @@ public final class Scan implements Iterable<Response.Row> {
      * it.
      */
     private <T> CursorReadFuture<T> startRead(boolean counts, Supplier<CompletableFuture<T>> fetch) {
-        if (reader != null && reader.finishAndCheckReceived()) {
+        if (reader != null) {
+            reader.cancelIfAbandoned();
+        }
+        if (reader != null && reader.checkReceived()) {
             merged = new ArrayList<>(iteratorRows);
             iteratorRows.clear();
             total = null;

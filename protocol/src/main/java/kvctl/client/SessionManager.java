@@ -36,11 +36,12 @@ final class SessionManager {
     }
 
     /**
-     * Releases a finished write's sequence number. If the outcome is unknown, the session is retired instead, because
-     * the write may still be retried with its request id.
+     * Releases a finished write's sequence number. If the outcome is unknown to the caller, the session is retired
+     * instead, because the write may still be retried with its request id.
      */
     void releaseSequenceNumber(Call call, @Nullable KvException failure) {
-        if (failure != null && failure.outcome() == KvException.Outcome.UNKNOWN) {
+        if (failure != null && failure.outcome() == KvException.Outcome.UNKNOWN
+                || call.future.requestId.pinnedTag() != null) {
             call.session.retire();
         } else {
             call.session.markCompleted(call.tag.seq());

@@ -8,6 +8,7 @@ import java.nio.channels.Selector;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -35,6 +36,7 @@ final class SocketTransport implements Transport {
     private final RandomGenerator random = new SplittableRandom(SystemRandom.nextLong());
     private final List<SocketLink> linksToFlush = new ArrayList<>();
     private final Thread thread = new Thread(this::runEventLoop, "kvctl-client");
+    private final IoThreadWatchdog watchdog = new IoThreadWatchdog(thread);
     private final @Nullable TlsEngineFactory tls;
     private final @Nullable HostResolver resolver;
     private ByteBuffer buffer;
@@ -169,6 +171,15 @@ final class SocketTransport implements Transport {
         return LocalProcess.HOST_AND_PID;
     }
 
+    IoThreadWatchdog watchdog() {
+        return watchdog;
+    }
+
+    /** Runs a task after a delay on a thread of the JDK, for work that outlives the I/O thread. */
+    void executeAfterStop(Runnable task, long delayMs) {
+        CompletableFuture.delayedExecutor(delayMs, TimeUnit.MILLISECONDS).execute(task);
+    }
+
     Selector selector() {
         return selector;
     }
@@ -194,6 +205,7 @@ final class SocketTransport implements Transport {
 
     private void runEventLoop() {
         buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
+        watchdog.onIterationStarted();
         Throwable failure = null;
         try {
             while (!stopping) {
@@ -228,6 +240,8 @@ final class SocketTransport implements Transport {
             return;
         }
         long waitMs = wakeAtMs == Long.MAX_VALUE ? Long.MAX_VALUE : Math.max(0, wakeAtMs - nowMs());
+        Thread.interrupted(); // If a callback has set the flag, the selector would never wait again.
+        watchdog.onIdle();
         selecting.set(true);
         if (!tasks.isEmpty() || !linksToFlush.isEmpty() || waitMs == 0) {
             selector.selectNow();
@@ -235,6 +249,7 @@ final class SocketTransport implements Transport {
             selector.select(waitMs == Long.MAX_VALUE ? 0 : Math.min(waitMs, TimeUnit.HOURS.toMillis(1)));
         }
         selecting.set(false);
+        watchdog.onIterationStarted();
         for (SelectionKey key : selector.selectedKeys()) {
             ((SocketLink) key.attachment()).handleSelectorEvents();
         }

@@ -38,6 +38,9 @@ import org.jspecify.annotations.Nullable;
  * the client's I/O thread, so their callbacks must not block.
  */
 public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
+    /** A callback on a completed future runs on the caller's stack, so this limits the depth of a chain of reads. */
+    private static final int MAX_IMMEDIATE_READS = 64;
+
     private final KvClient client;
 
     /** The positions and the unread events. Its monitor also guards the fields of this class. */
@@ -45,11 +48,11 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
 
     private final FutureCopies<Void> begunCopies;
 
-    /** Whether the watch ended because {@link #close} was called, and not because of an earlier failure. */
-    private volatile boolean closedNormally;
+    /** The number of consecutive asynchronous reads that were complete when they were returned. */
+    private int immediateReads;
 
     /** The future of the latest read. */
-    private @Nullable CursorReadFuture<List<KeyEvent>> reader;
+    private volatile @Nullable CursorReadFuture<List<KeyEvent>> reader;
 
     /** Whether {@link #reader} only waits for a batch and does not consume it, as an iterator's {@code hasNext} does. */
     private boolean readerPeeks;
@@ -105,28 +108,45 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
      * returns those events. Events that were passed to a callback count as received, so set a timeout on this future
      * and not on one derived from it.
      *
+     * <p>A callback may start the next read. Such a loop uses a bounded stack, however many events are waiting.
+     *
      * @return a future that fails with a {@link KvException} once the watch has failed or been closed
      * @throws IllegalStateException if another read is pending
      */
     public CompletableFuture<List<KeyEvent>> nextAsync() {
-        return startRead(false);
+        CursorReadFuture<List<KeyEvent>> read = createRead(false);
+        if (immediateReads < MAX_IMMEDIATE_READS) {
+            deliverToPendingRead();
+            immediateReads = read.isDone() ? immediateReads + 1 : 0;
+        } else {
+            immediateReads = 0;
+            read.completeLater(client.calls, this::deliverToPendingRead);
+        }
+        return read;
     }
 
     private CursorReadFuture<List<KeyEvent>> startRead(boolean peeks) {
+        CursorReadFuture<List<KeyEvent>> read = createRead(peeks);
+        deliverToPendingRead();
+        return read;
+    }
+
+    private CursorReadFuture<List<KeyEvent>> createRead(boolean peeks) {
+        CursorReadFuture<?> previous = reader;
+        if (previous != null) {
+            previous.cancelIfAbandoned();
+        }
         synchronized (cursor) {
             finishRead();
-            CursorReadFuture<List<KeyEvent>> next =
-                    new CursorReadFuture<>(client.calls.transport, this::releaseConsumedBatch);
-            reader = next;
+            reader = new CursorReadFuture<>(client.calls.transport, this::releaseConsumedBatch);
             readerPeeks = peeks;
-            deliverToPendingRead();
-            return next;
+            return reader;
         }
     }
 
     /** Ends the latest read, and advances past its batch if the caller received it. */
     private void finishRead() {
-        if (reader != null && reader.finishAndCheckReceived() && !readerPeeks) {
+        if (reader != null && reader.checkReceived() && !readerPeeks) {
             batch = null;
         }
         reader = null;
@@ -156,7 +176,7 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
      */
     public List<KeyEvent> poll(Duration timeout) {
         long timeoutNs = TimeUnit.NANOSECONDS.convert(timeout);
-        CursorReadFuture.checkMayBlock(client);
+        client.calls.checkMayBlock();
         CursorReadFuture<List<KeyEvent>> read = startRead(false);
         try {
             return read.get(timeoutNs, TimeUnit.NANOSECONDS);
@@ -191,12 +211,12 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
     private final class EventIterator implements Iterator<KeyEvent> {
         @Override
         public boolean hasNext() {
-            CursorReadFuture.checkMayBlock(client);
+            client.calls.checkMayBlock();
             try {
                 startRead(true).awaitOrCancel(client);
                 return true;
             } catch (KvException e) {
-                if (closedNormally && e.code() == KvException.Code.CLOSED) {
+                if (cursor.wasClosedNormally() && e.code() == KvException.Code.CLOSED) {
                     return false;
                 }
                 throw e;
@@ -270,16 +290,25 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
         return cursor.outage();
     }
 
+    /** Completes the pending read if there is a result. Two threads that do so at the same time offer the same one. */
     private void deliverToPendingRead() {
-        if (reader == null || reader.isDone()) {
-            return;
+        CursorReadFuture<List<KeyEvent>> read;
+        WatchCursor.Batch available;
+        KvException failure;
+        synchronized (cursor) {
+            if (reader == null || reader.isDone()) {
+                return;
+            }
+            batch = batch == null ? cursor.takeBatch() : batch;
+            read = reader;
+            available = batch;
+            failure = cursor.terminalError();
         }
-        batch = batch == null ? cursor.takeBatch() : batch;
-        if (batch != null) {
-            reader.completeWithCursorResult(batch.events());
+        if (available != null) {
+            read.completeWithCursorResult(available.events());
             releaseConsumedBatch();
-        } else if (cursor.isTerminated()) {
-            reader.completeExceptionally(cursor.terminalError());
+        } else if (failure != null) {
+            read.completeExceptionally(failure);
         }
     }
 
@@ -303,9 +332,6 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
      */
     @Override
     public void close() {
-        synchronized (cursor) {
-            closedNormally |= !cursor.isTerminated();
-            cursor.close(KvException.notAppliedError(KvException.Code.CLOSED, "The watch was closed."));
-        }
+        cursor.close(KvException.notAppliedError(KvException.Code.CLOSED, "The watch was closed."));
     }
 }

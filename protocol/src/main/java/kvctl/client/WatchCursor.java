@@ -19,7 +19,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The position of a {@link Watch} in each of its shards, and its buffer of unread events. The {@link WatchMultiplexer}
- * fills it on the event loop, and the watch's reader empties it on any thread. Both hold this object's monitor.
+ * fills it on the event loop, and the watch's reader empties it on any thread. Both hold this object's monitor. The
+ * application's callbacks and its interner run only after the monitor has been released (HAZARDS A17).
  *
  * <p>While the buffer is full, a shard with further events is postponed: the watch keeps only its position there, and
  * reads on from the shard's history once the reader has made space.
@@ -86,8 +87,10 @@ final class WatchCursor {
      */
     private @Nullable ShardFeed resumed;
 
-    private UnaryOperator<KeyEvent> interner = UnaryOperator.identity();
+    private volatile boolean isEstablished;
+    private volatile UnaryOperator<KeyEvent> interner = UnaryOperator.identity();
     private long bufferedBytes;
+    private boolean wasClosedNormally;
     private @Nullable KvException lastPollFailure;
     private volatile @Nullable KvException terminalError;
 
@@ -95,7 +98,7 @@ final class WatchCursor {
      * Creates the cursor of a watch that has not started yet.
      *
      * @param startPosition the position to resume after, or null to start at the current versions
-     * @param onChange runs, while the monitor is held, when there may be a new batch or a terminal error to read
+     * @param onChange runs when there may be a new batch or a terminal error to read
      */
     WatchCursor(CallSubmitter calls, WatchTarget target, @Nullable String startPosition, Runnable onChange) {
         this.calls = calls;
@@ -107,24 +110,27 @@ final class WatchCursor {
     // --- The multiplexer's side ---
 
     /** Selects the watched shards. Returns false if the watch has ended, or ends because its position is invalid. */
-    synchronized boolean tryStart(List<ShardFeed> allFeeds) {
+    boolean tryStart(List<ShardFeed> allFeeds) {
         int onlyShardId = target.scope() == KeyEvent.Scope.KEY
                 ? Shards.forKey(target.bytes(), allFeeds.size())
                 : Shards.forPrefix(target.bytes(), allFeeds.size());
         List<ShardFeed> watched = onlyShardId < 0 ? allFeeds : List.of(allFeeds.get(onlyShardId));
         try {
-            WatchPosition start = WatchPosition.parse(startPosition, watched.size());
-            versions = start.versions;
-            lifetimeId = start.lifetimeId;
-            feeds = watched;
-            states = new State[feeds.size()];
-            Arrays.fill(states, State.DETACHED);
-            starting.clear();
-            starting.set(0, feeds.size());
+            setStart(WatchPosition.parse(startPosition, watched.size()), watched);
         } catch (KvException invalid) {
             terminate(invalid);
         }
         return !isTerminated();
+    }
+
+    private synchronized void setStart(WatchPosition start, List<ShardFeed> watched) {
+        versions = start.versions;
+        lifetimeId = start.lifetimeId;
+        feeds = watched;
+        states = new State[feeds.size()];
+        Arrays.fill(states, State.DETACHED);
+        starting.clear();
+        starting.set(0, feeds.size());
     }
 
     synchronized List<ShardFeed> feeds() {
@@ -157,7 +163,7 @@ final class WatchCursor {
     }
 
     boolean isEstablished() {
-        return established.isDone() && !established.isCompletedExceptionally();
+        return isEstablished;
     }
 
     boolean isTerminated() {
@@ -192,13 +198,16 @@ final class WatchCursor {
     }
 
     /** Attaches the watch to the feed, and returns true, unless it would miss events by that. */
-    synchronized boolean tryAttach(ShardFeed feed) {
-        int index = indexOf(feed.shardId);
-        if (versions[index] < feed.version || isTerminated()) {
-            return false;
+    boolean tryAttach(ShardFeed feed) {
+        synchronized (this) {
+            int index = indexOf(feed.shardId);
+            if (versions[index] < feed.version || isTerminated()) {
+                return false;
+            }
+            transitionTo(State.ATTACHED, feed);
+            onShardResponded(index);
         }
-        transitionTo(State.ATTACHED, feed);
-        onShardResponded(index);
+        notifyReader();
         return true;
     }
 
@@ -214,38 +223,47 @@ final class WatchCursor {
     }
 
     /** Receives the watch's events from the feed's current version up to {@code upToVersion}, if it is attached. */
-    synchronized void onStreamEvents(ShardFeed feed, List<KeyEvent> events, long upToVersion) {
-        int index = indexOf(feed.shardId);
-        if (states[index] != State.ATTACHED) {
-            return;
+    void onStreamEvents(ShardFeed feed, List<KeyEvent> events, long upToVersion) {
+        synchronized (this) {
+            if (states[indexOf(feed.shardId)] != State.ATTACHED) {
+                return;
+            }
+            if (isBufferFull()) {
+                tryDetach(feed);
+                transitionTo(State.POSTPONED, feed);
+                postponed.add(feed);
+                return;
+            }
         }
-        if (isBufferFull()) {
-            tryDetach(feed);
-            transitionTo(State.POSTPONED, feed);
-            postponed.add(feed);
-        } else {
-            accept(feed, events, upToVersion);
-            onChange.run();
-        }
+        accept(feed, events, upToVersion);
+        notifyReader();
     }
 
     /**
      * Receives the response to a poll for this watch alone. Returns false if the shard has been postponed, so that the
      * caller must not continue with it.
      */
-    synchronized boolean onPolledEvents(ShardFeed feed, List<KeyEvent> events, long upToVersion) {
-        boolean isAccepted = events.isEmpty() || feed == resumed || !isBufferFull();
+    boolean onPolledEvents(ShardFeed feed, List<KeyEvent> events, long upToVersion) {
+        boolean isAccepted = events.isEmpty() || hasSpaceFor(feed);
         if (isAccepted && !isTerminated()) {
             accept(feed, events, upToVersion);
         }
-        boolean isPostponed = !events.isEmpty() && isBufferFull();
-        if (isPostponed) {
-            transitionTo(State.POSTPONED, feed);
-            postponed.add(feed);
+        boolean isPostponed;
+        synchronized (this) {
+            isPostponed = !events.isEmpty() && isBufferFull();
+            if (isPostponed) {
+                transitionTo(State.POSTPONED, feed);
+                postponed.add(feed);
+            }
+            endResumption(feed);
+            onShardResponded(indexOf(feed.shardId));
         }
-        endResumption(feed);
-        onShardResponded(indexOf(feed.shardId));
+        notifyReader();
         return !isPostponed;
+    }
+
+    private synchronized boolean hasSpaceFor(ShardFeed feed) {
+        return feed.equals(resumed) || !isBufferFull();
     }
 
     /** Records that a poll for this watch has timed out and is being retried. */
@@ -257,11 +275,11 @@ final class WatchCursor {
 
     private void onShardResponded(int index) {
         unavailable.clear(index);
-        if (!established.isDone()) {
+        if (!isEstablished) {
             // The position is checked only now, because the client may have reached a new cluster with this request.
             long currentId = calls.dispatcher.lifetimeId();
             if (lifetimeId != 0 && lifetimeId != currentId) {
-                terminate(ClientErrors.clusterReplacedError("The position"));
+                markTerminated(ClientErrors.clusterReplacedError("The position"));
                 return;
             }
             lifetimeId = currentId;
@@ -269,10 +287,17 @@ final class WatchCursor {
         if (!isTerminated()) {
             starting.clear(index);
         }
-        if (starting.isEmpty()) {
+        isEstablished |= starting.isEmpty();
+    }
+
+    /** Completes the futures that the latest change has decided. The caller must not hold the monitor. */
+    private void notifyReader() {
+        if (isEstablished) {
             established.complete(null);
-            onChange.run();
+        } else if (isTerminated()) {
+            established.completeExceptionally(terminalError);
         }
+        onChange.run();
     }
 
     private boolean isBufferFull() {
@@ -282,23 +307,32 @@ final class WatchCursor {
                         : WatchBufferLimit.DEFAULT_BYTES);
     }
 
+    /** Interns and buffers the new events. The caller must not hold the monitor. */
     private void accept(ShardFeed feed, List<KeyEvent> events, long upToVersion) {
-        int index = indexOf(feed.shardId);
+        long afterVersion;
+        synchronized (this) {
+            afterVersion = versions[indexOf(feed.shardId)];
+        }
         ArrayDeque<KeyEvent> unread = new ArrayDeque<>(events.size());
         long bytes = 0;
         for (KeyEvent event : events) {
-            if (event.version() > versions[index]) {
+            if (event.version() > afterVersion) {
                 unread.add(interner.apply(calls.defensiveCopy(event)));
                 bytes += EVENT_OVERHEAD_BYTES + event.key().length + event.value().length;
             }
         }
+        addToBuffer(new BufferedEvents(feed.shardId, unread, bytes), upToVersion);
+    }
+
+    private synchronized void addToBuffer(BufferedEvents unread, long upToVersion) {
         if (isTerminated()) {
-            return; // The interner has closed the watch.
+            return; // The interner or another thread has closed the watch.
         }
+        int index = indexOf(unread.shardId);
         versions[index] = Math.max(versions[index], upToVersion);
-        if (!unread.isEmpty()) {
-            buffer.add(new BufferedEvents(feed.shardId, unread, bytes));
-            bufferedBytes += bytes;
+        if (!unread.events.isEmpty()) {
+            buffer.add(unread);
+            bufferedBytes += unread.sizeBytes;
         }
     }
 
@@ -317,19 +351,22 @@ final class WatchCursor {
     }
 
     /** Ends the watch, unless it has ended already. The buffered events can still be read. */
-    synchronized void terminate(KvException cause) {
+    void terminate(KvException cause) {
+        markTerminated(cause);
+        notifyReader();
+    }
+
+    private synchronized void markTerminated(KvException cause) {
         if (terminalError == null) {
             terminalError = cause;
             feeds.forEach(this::tryDetach);
             WatchMultiplexer.execute(calls, watches -> watches.remove(this));
         }
-        established.completeExceptionally(terminalError);
-        onChange.run();
     }
 
     // --- The reader's side ---
 
-    synchronized void setInterner(UnaryOperator<KeyEvent> function) {
+    void setInterner(UnaryOperator<KeyEvent> function) {
         interner = function;
     }
 
@@ -388,10 +425,19 @@ final class WatchCursor {
     }
 
     /** Ends the watch and discards its buffered events. Its position stays before them. */
-    synchronized void close(KvException cause) {
-        feeds.forEach(this::tryDetach);
-        versions = readVersions(null);
-        buffer.clear();
-        terminate(cause);
+    void close(KvException cause) {
+        synchronized (this) {
+            wasClosedNormally |= !isTerminated();
+            feeds.forEach(this::tryDetach);
+            versions = readVersions(null);
+            buffer.clear();
+            markTerminated(cause);
+        }
+        notifyReader();
+    }
+
+    /** Returns whether the watch ended because {@link #close} was called, and not because of an earlier failure. */
+    synchronized boolean wasClosedNormally() {
+        return wasClosedNormally;
     }
 }

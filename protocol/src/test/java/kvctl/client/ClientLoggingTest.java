@@ -6,6 +6,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.ResourceBundle;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.logging.Logger;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.BeforeEach;
@@ -51,6 +54,24 @@ class ClientLoggingTest {
         assertThat(log.visible)
                 .filteredOn(line -> line.startsWith("WARNING The endpoint 127.0.0.1:1001 now belongs"))
                 .hasSize(1);
+    }
+
+    @Test
+    void blockedCallbackIsAWarningWithItsStack() {
+        CompletableFuture<Throwable> reported = new CompletableFuture<>();
+        Logger logger = Logger.getLogger("blocked");
+        logger.setFilter(record -> {
+            reported.complete(record.getThrown());
+            return false;
+        });
+        SocketTransport transport = new SocketTransport(null);
+        KvClient blocked = KvClient.builder().endpoints("127.0.0.1:1001").build(transport, System.getLogger("blocked"));
+        try (blocked) {
+            transport.execute(() -> reported.orTimeout(1, TimeUnit.MINUTES).join());
+            assertThat(reported.join()).hasStackTraceContaining("blockedCallbackIsAWarningWithItsStack");
+        } finally {
+            logger.setFilter(null);
+        }
     }
 
     @Test

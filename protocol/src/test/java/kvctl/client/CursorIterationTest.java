@@ -3,6 +3,7 @@ package kvctl.client;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
@@ -15,7 +16,9 @@ import java.util.NoSuchElementException;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.protocol.Hello;
@@ -28,6 +31,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the blocking reads of {@link Scan} and {@link Watch}, which need real threads, against a fake node. */
 @Timeout(120)
@@ -263,6 +268,79 @@ class CursorIterationTest {
             assertThat(takeKeys(scan, 2)).isEqualTo(keys);
             assertThat(keysOf(watch.next())).containsExactly("a");
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"caller", "I/O thread", "closed client"})
+    void chainOfReadsHasABoundedStack(String start) {
+        IntStream.rangeClosed(1, 5_000).forEach(version -> commit(version, "a"));
+        Watch watch = watchAfter("0");
+        assertThat(watch.iterator().hasNext()).isTrue();
+        if (start.equals("closed client")) {
+            client.close();
+            await().until(() -> !transport.execute(() -> {}));
+        }
+        Executor executor = start.equals("I/O thread") ? transport::execute : Runnable::run;
+        assertThat(CompletableFuture.runAsync(() -> {})
+                        .thenComposeAsync(ignored -> readChain(watch::nextAsync, 5_000), executor)
+                        .join())
+                .isLessThan(2_000);
+    }
+
+    @Test
+    void chainOfPagesHasABoundedStack() {
+        putKeys(1_000);
+        Scan scan = client.scan("");
+        scan.limitPageRows(1);
+        assertThat(readChain(scan::next, 1_000).join()).isLessThan(2_000);
+    }
+
+    /** Starts each read in the callback of the previous one, and returns the depth of the stack after the last. */
+    private static CompletableFuture<Long> readChain(Supplier<CompletableFuture<? extends List<?>>> read, int count) {
+        if (count == 0) {
+            return CompletableFuture.completedFuture(StackWalker.getInstance().walk(Stream::count));
+        }
+        return read.get().thenCompose(batch -> {
+            assertThat(batch).hasSize(1);
+            return readChain(read, count - 1);
+        });
+    }
+
+    @Test
+    void interruptedWriteIsNeverAcknowledgedSoThatItsIdStaysValid() throws Exception {
+        CompletableFuture<Void> received = new CompletableFuture<>();
+        CompletableFuture<Void> interrupted = new CompletableFuture<>();
+        List<Request.Tag> tags = new CopyOnWriteArrayList<>();
+        cluster.interceptor = (nodeId, request) -> {
+            if (request instanceof Request.Write write) {
+                tags.add(write.tag());
+                received.complete(null);
+                interrupted.join();
+            }
+            return null;
+        };
+        FutureTask<Throwable> append = new FutureTask<>(() -> catchThrowable(() -> client.append("a", "1")));
+        Thread caller = startAndAwaitBlocked(append);
+        received.join();
+        caller.interrupt();
+        KvException failure = (KvException) append.get();
+        interrupted.complete(null);
+        await().until(() -> client.inFlight() == 0);
+        client.put("b", "2");
+
+        assertThat(failure.requestId()).contains(RequestId.fromProtocolTag(tags.get(0)));
+        assertThat(tags.get(tags.size() - 1).sessionRandom())
+                .isNotEqualTo(tags.get(0).sessionRandom());
+    }
+
+    @Test
+    void interruptFlagOfACallbackIsCleared() {
+        CompletableFuture.runAsync(() -> Thread.currentThread().interrupt(), transport::execute)
+                .join();
+        client.put("a", "1");
+        assertThat(CompletableFuture.supplyAsync(() -> Thread.currentThread().isInterrupted(), transport::execute)
+                        .join())
+                .isFalse();
     }
 
     private List<String> putKeys(int count) {

@@ -35,6 +35,15 @@ class KvClientTest {
     }
 
     @Test
+    void pinnedWriteGetsNoOtherIdWhenItsSessionExpires() {
+        cluster.sessionEvictionFloorMs = net.epochMs() + 1_000;
+        ClientFuture<Result> put = (ClientFuture<Result>) client.putAsync("a", "1");
+        put.pinRequestId();
+        assertThat(net.awaitFailure(put).code()).isEqualTo(Code.UNKNOWN);
+        assertThat(cluster.appliedWrites).isZero();
+    }
+
+    @Test
     void scanLosesNoRowsWhenAPageFails() {
         for (int i = 0; i < 600; i++) {
             net.awaitResult(client.putAsync(utf8("{a}" + i), utf8("1")));

@@ -143,7 +143,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         hello = remoteHello;
         role = server.accessPolicy().roleOf(remoteHello.token());
         decoder.completeHandshake();
-        if (remoteHello.forwardTo() != 0) {
+        if (remoteHello.forwardTo() != 0 && remoteHello.forwardTo() != server.nodeId()) {
             forward(remoteHello, partitionFilter);
             return;
         }

@@ -382,6 +382,10 @@ public final class Server {
         return inbox;
     }
 
+    int nodeId() {
+        return self.nodeId();
+    }
+
     String nodeName() {
         return self.node().name();
     }

@@ -43,8 +43,8 @@ final class LivenessChecker {
     /** The number of steps of a flush for which a request on healthy nodes may have to wait. */
     private static final int MAX_FLUSH_STEPS = 14;
 
-    /** A client, and the node through which it works, or 0 if it is independent of any node. */
-    private record Probe(String name, KvClient kv, int nodeId) {}
+    /** A client, and the node to whose groups it is limited, or 0 if it uses all groups. */
+    private record Probe(String name, SimKvCluster.Client client, int nodeId) {}
 
     private final SimKvCluster cluster;
     private final RandomGenerator random;
@@ -85,9 +85,9 @@ final class LivenessChecker {
         SimKvCluster.Client tunneled = newClientThatReachesOnly(nodeId);
         SimKvCluster.Client gateway = cluster.newColocatedClient(nodeId);
         List<Probe> probes = List.of(
-                new Probe("an old client", oldClient.kv(), 0),
-                new Probe("a client that reaches only n" + nodeId, tunneled.kv(), nodeId),
-                new Probe("the gateway of n" + nodeId, gateway.kv(), nodeId));
+                new Probe("an old client", oldClient, 0),
+                new Probe("a client that reaches only n" + nodeId, tunneled, 0),
+                new Probe("the gateway of n" + nodeId, gateway, nodeId));
         // An injected drop loses whole requests between two nodes, and the manual says that a weak one moves no leader.
         hasFinished = awaitNormalSpeed(minority.hasWeakDrop() ? probes.subList(0, 1) : probes)
                 && awaitMigrations()
@@ -208,13 +208,14 @@ final class LivenessChecker {
         return retry("normal speed", minority.rampMs() + PROMISED_MS + STEADY_ROUNDS * PAUSE_MS, () -> {
             Map<String, CompletableFuture<?>> requests = new TreeMap<>();
             for (Probe probe : probes) {
+                probe.client().transport().closeIdleConnections(CLIENT_TIMEOUT_MS);
                 findKeys(probe.nodeId()).forEach((group, key) -> {
                     requests.put(
                             "a write to " + group + " by " + probe.name(),
-                            probe.kv().putAsync(key, key));
+                            probe.client().kv().putAsync(key, key));
                     requests.put(
                             "a read of " + group + " by " + probe.name(),
-                            probe.kv().getAsync(key));
+                            probe.client().kv().getAsync(key));
                 });
             }
             Set<String> slow = findFailures(requests, normalUs);

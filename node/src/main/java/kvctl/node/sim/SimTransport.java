@@ -1,5 +1,7 @@
 package kvctl.node.sim;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
@@ -39,6 +41,8 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
     private final RandomGenerator linkRandom;
     private final long epochOffsetMs;
     private final Set<Integer> unreachable = new TreeSet<>();
+    private final List<SimClientConnection> connections = new ArrayList<>();
+    private Function<String, SimServer> dialedServers;
     private LinkFaults faults = LinkFaults.NONE;
     private int maxWatchBufferBytes = WatchBufferLimit.DEFAULT_BYTES;
     private int maxProtocolVersion = Hello.VERSION;
@@ -58,6 +62,7 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
         this.simulation = simulation;
         this.clientId = clientId;
         this.servers = servers;
+        this.dialedServers = servers;
         this.clientRandom = simulation.newRandom("client " + clientId);
         this.linkRandom = simulation.newRandom("links of client " + clientId);
         this.epochOffsetMs = clientRandom.nextInt(10_000);
@@ -159,8 +164,29 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
 
     @Override
     public Link connect(String address, Supplier<Hello> hello, Listener listener) {
-        SimServer server = servers.apply(address);
-        return new SimClientConnection(server, hello.get(), () -> !unreachable.contains(server.nodeId()), listener);
+        SimServer server = dialedServers.apply(address);
+        SimClientConnection connection =
+                new SimClientConnection(server, hello.get(), () -> !unreachable.contains(server.nodeId()), listener);
+        connections.removeIf(SimClientConnection::isClosed);
+        connections.add(connection);
+        return connection;
+    }
+
+    /** Chooses the node that each new connection reaches, as a proxy does. The nodes' own connections are not affected. */
+    void redirect(Function<String, SimServer> serverByAddress) {
+        dialedServers = serverByAddress;
+    }
+
+    /** Closes the connections on which the client has sent nothing for a time, as a proxy does. Returns their number. */
+    int closeIdleConnections(long idleMs) {
+        List<SimClientConnection> idle = connections.stream()
+                .filter(each -> !each.isClosed() && each.toServerUs < simulation.nowUs() - 1000 * idleMs)
+                .toList();
+        for (SimClientConnection each : idle) {
+            each.server.removeConnection(each);
+            each.onServerClosed();
+        }
+        return idle.size();
     }
 
     @Override
@@ -203,7 +229,7 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
             this.isReachable = isReachable;
             this.listener = listener;
             sendToServer(() -> {
-                if (server.isUp() && hello.forwardTo() != 0) {
+                if (server.isUp() && hello.forwardTo() != 0 && hello.forwardTo() != server.nodeId()) {
                     server.addConnection(this);
                     server.runOnNetworkThread(() -> forward(hello));
                 } else if (server.isUp()) {
