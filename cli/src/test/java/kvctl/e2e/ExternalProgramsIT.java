@@ -118,6 +118,9 @@ final class ExternalProgramsIT {
         kvctl.run("start", "n1").assertSuccess();
         assertProgramBugDiagnosed("flush", "If it has replied, its output is buffered");
         assertThat(kvctl.run("status").assertSuccess().err()).contains("'got a request'", "'n9'", "4711", "KeyError");
+
+        kvctl.run("put", "unbuffered", "1").assertSuccess();
+        assertThat(kvctl.run("status").assertSuccess().err()).doesNotContain("output is buffered");
     }
 
     @Test

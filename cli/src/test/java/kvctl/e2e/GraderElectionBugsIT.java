@@ -22,6 +22,7 @@ final class GraderElectionBugsIT extends GraderTestBase {
     @ParameterizedTest
     @CsvSource({
         "votes-twice, TwoCandidates",
+        "votes-twice+late-first-append, TwoCandidates",
         "forgets-its-vote+pre-vote, VoteAfterRestart",
         "counts-old-votes+pre-vote, DelayedVote"
     })

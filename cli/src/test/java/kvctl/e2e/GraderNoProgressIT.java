@@ -56,4 +56,12 @@ final class GraderNoProgressIT extends GraderTestBase {
                         .out())
                 .contains("a successful write at n0 or n1 or n2", "n2: no reply");
     }
+
+    @Test
+    void electionWithoutAWinnerInStartupIsRepeated() throws Exception {
+        KvctlRunner.CommandResult result = grade(
+                        programWith("first-cluster-elects-once"), "LostVoteRequests --patience 0.3")
+                .assertSuccess();
+        assertThat(row(result, "LostVoteRequests").path("verdict").asText()).isEqualTo("pass");
+    }
 }

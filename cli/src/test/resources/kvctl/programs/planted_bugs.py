@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import os
 import sys
+import time
 from typing import Any
 
 sys.dont_write_bytecode = True
@@ -28,6 +29,37 @@ class VotesTwice(Raft):
         if self.role == "follower":
             self.vote = None
         super().on_request_vote(sender, body)
+
+
+class LateFirstAppend(Raft):
+    """A new leader that gets no request is silent for longer than the grader's usual waits."""
+
+    def on_vote(self, sender: str, body: Body) -> None:
+        was_leader = self.role == "leader"
+        super().on_vote(sender, body)
+        if self.role == "leader" and not was_leader:
+            self.deadline = time.monotonic() + 1.2
+
+    def reset_election_timer(self) -> None:
+        super().reset_election_timer()
+        self.deadline += 1.2
+
+
+class FirstClusterElectsOnce(Raft):
+    """In the first cluster of a run, a node that has an entry grants no vote."""
+
+    is_first: bool | None = None
+
+    def on_request_vote(self, sender: str, body: Body) -> None:
+        if self.is_first and len(self.log) > 1:
+            body = {**body, "last": [0, 0]}
+        super().on_request_vote(sender, body)
+
+    def reset_election_timer(self) -> None:
+        super().reset_election_timer()
+        if self.is_first is None:
+            self.is_first = not os.path.exists(self.name + ".started")
+            os.makedirs(self.name + ".started", exist_ok=True)
 
 
 class VotesForLongestLog(Raft):
@@ -138,6 +170,8 @@ VARIANTS = {
     "forgets-its-vote": ForgetsItsVote,
     "reads-without-quorum": ReadsWithoutQuorum,
     "votes-twice": VotesTwice,
+    "late-first-append": LateFirstAppend,
+    "first-cluster-elects-once": FirstClusterElectsOnce,
     "votes-for-longest-log": VotesForLongestLog,
     "counts-old-votes": CountsOldVotes,
     "accepts-old-terms": AcceptsOldTerms,

@@ -21,6 +21,9 @@ public final class ScenarioRunner implements AutoCloseable {
     /** How often a scenario is started if its situation cannot be set up. */
     private static final int MAX_ATTEMPTS = 12;
 
+    /** How often Startup runs if its election has no winner. Each attempt takes the whole limit for making progress. */
+    private static final int MAX_STARTUP_ATTEMPTS = 3;
+
     /** The time after which a scenario is not started again, as a multiple of the limit for making progress. */
     private static final int MAX_PROGRESS_LIMITS = 3;
 
@@ -74,6 +77,11 @@ public final class ScenarioRunner implements AutoCloseable {
             return null;
         } else if (!profile.sendsHeartbeats() && options.messageRoles().isEmpty()) {
             return skip(scenario, "the program sends no heartbeats, so the rules of Raft do not apply", false);
+        } else if (profile.hasFailedElection()) {
+            return skip(
+                    scenario,
+                    "the followers elected no new leader in Startup, on " + MAX_STARTUP_ATTEMPTS + " clusters in a row",
+                    true);
         }
         return skip(
                 scenario,
@@ -108,6 +116,13 @@ public final class ScenarioRunner implements AutoCloseable {
                 }
                 if (execution.failure() != null) {
                     return reportFailure(scenario, execution);
+                } else if (scenario.isStartup()
+                        && profile.hasFailedElection()
+                        && attempt < MAX_STARTUP_ATTEMPTS
+                        && !isStopRequested()) {
+                    caseLog.logStep("the election had no winner; repeat on a new cluster");
+                    profile = ProgramProfile.UNKNOWN;
+                    continue;
                 } else if (execution.skipReason() == null || !mayRepeat(attempt)) {
                     return toResult(scenario, execution.skipReason());
                 }

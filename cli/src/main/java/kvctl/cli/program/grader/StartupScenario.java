@@ -90,6 +90,9 @@ final class StartupScenario {
         }
         if (classifier == null) {
             context.logStep("no election was recognized");
+            if (hasElectionFailed(traffic.leader(), election)) {
+                context.setProfile(context.profile().withFailedElection());
+            }
             return;
         }
         long timeoutMs = (findFirstRequestNs(election, classifier) - startNs) / 1_000_000;
@@ -100,6 +103,19 @@ final class StartupScenario {
         ProgramProfile profile = context.profile();
         context.setProfile(
                 new ProgramProfile(profile.firstKey(), true, classifier, Math.max(profile.electionMs(), timeoutMs)));
+    }
+
+    /** Returns whether the followers have sent each other messages, and neither of them accepts a write. */
+    private boolean hasElectionFailed(String oldLeader, List<Sample> election) {
+        if (election.stream()
+                .allMatch(
+                        sample -> sample.from().equals(oldLeader) || sample.to().equals(oldLeader))) {
+            return false;
+        }
+        List<ScenarioClient.Attempt> writes =
+                context.nodesExcept(oldLeader).stream().map(context::startWrite).toList();
+        writes.forEach(context::awaitOptionalReply);
+        return writes.stream().noneMatch(ScenarioClient.Attempt::succeeded);
     }
 
     private static long findFirstRequestNs(List<Sample> election, MessageClassifier classifier) {

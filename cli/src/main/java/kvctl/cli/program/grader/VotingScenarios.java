@@ -89,8 +89,25 @@ final class VotingScenarios {
         // Some programs do not reply to a vote request that they deny.
         context.await(() -> replies.getAsInt() > 0, context.graceMs() / 2);
         isSameTerm &= replies.getAsInt() == 0 || network.requestedTerm(second) == term;
-        context.await(() -> network.countElectionsWon(second) > 0, context.graceMs() / 2);
+        if (isSameTerm) {
+            awaitElectionResult(context, second, term, 0);
+        }
         return isSameTerm;
+    }
+
+    /**
+     * Waits until a candidate has won or has started another election. A winner shows itself only by its first append,
+     * which some programs send with their next heartbeat, so no fixed time is enough.
+     */
+    private static void awaitElectionResult(ScenarioContext context, String candidate, long term, int winsBefore) {
+        ScenarioNetwork network = context.network();
+        IntSupplier preVotes = network.countFromNow(
+                message -> message.from().equals(candidate) && message.role() == MessageRole.PRE_VOTE_REQUEST);
+        context.await(
+                () -> network.countElectionsWon(candidate) > winsBefore
+                        || network.requestedTerm(candidate) > term
+                        || preVotes.getAsInt() > 0,
+                context.progressLimitMs());
     }
 
     private static void commitThroughBothLeaders(ScenarioContext context, Contest contest) {
@@ -187,7 +204,7 @@ final class VotingScenarios {
         context.logStep("deliver the held vote to %s", candidate);
         int winsBefore = network.countElectionsWon(candidate);
         network.store().release(ScenarioNetwork.CONNECTED);
-        context.await(() -> network.countElectionsWon(candidate) > winsBefore, context.graceMs());
+        awaitElectionResult(context, candidate, network.requestedTerm(candidate), winsBefore);
         context.partition(roles.followers());
         context.awaitOptionalReply(context.startWrite(candidate));
         context.readAllKeys(roles.followers());

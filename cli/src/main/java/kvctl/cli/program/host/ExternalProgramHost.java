@@ -166,6 +166,10 @@ public final class ExternalProgramHost implements AutoCloseable {
         }
     }
 
+    void withdrawDiagnostics(String node, ExternalProgramDiagnostic.Kind kind) {
+        diagnostics.withdraw(node, kind);
+    }
+
     /** Forwards a client's key-value request or custom message to a program, deduplicating retried writes. */
     void forwardRequest(ExternalProgramNode programNode, PendingRequest pending, Consumer<Response> callback) {
         Request request = pending.request();

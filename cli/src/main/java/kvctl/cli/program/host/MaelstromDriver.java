@@ -184,7 +184,9 @@ final class MaelstromDriver implements ExternalProgramDriver {
 
     private void handleOutputLine(ExternalProgramNode programNode, ProcessState state, ProcessPipes.Line output) {
         String line = output.text();
-        state.lineCount++;
+        if (++state.lineCount == 2) {
+            host.withdrawDiagnostics(programNode.name(), Kind.SILENCE);
+        }
         state.lastLine = line;
         MaelstromMessage message;
         try {

@@ -44,6 +44,18 @@ final class ProgramDiagnosticLog {
         if (diagnostics.size() > MAX_DIAGNOSTICS) {
             diagnostics.remove(diagnostics.get(0).kind() == ExternalProgramDiagnostic.Kind.RAFT ? 1 : 0);
         }
+        save(diagnostic.formatWithTime());
+        return true;
+    }
+
+    /** Removes a node's diagnostics of a kind, which no longer hold. */
+    void withdraw(String node, ExternalProgramDiagnostic.Kind kind) {
+        if (diagnostics.removeIf(each -> each.node().equals(node) && each.kind() == kind)) {
+            save("A warning about " + node + " no longer holds.");
+        }
+    }
+
+    private void save(String change) {
         try {
             AtomicFile.replace(
                     file,
@@ -51,8 +63,7 @@ final class ProgramDiagnosticLog {
         } catch (IOException e) {
             // The diagnostics file cannot be written, so print the diagnostic to the stderr of this process, which
             // hosts the external programs.
-            System.err.println(diagnostic.formatWithTime() + " (" + e + ")");
+            System.err.println(change + " (" + e + ")");
         }
-        return true;
     }
 }
