@@ -3,7 +3,8 @@ const FAULT_EXAMPLES = [
   ['stop and start nodes', 'kill n1', 'start n1', 'pause n2', 'resume n2'],
   ['break the network', 'isolate n1', 'cut n2-n3', 'delay n4-n5 300ms', 'heal', 'mend'],
 ];
-const RAFT_EXAMPLES = [['write and read', 'put city Delhi', 'get city', 'delete city'], ['change the leader', 'transfer g1 n2', 'campaign g1 n3']];
+const RAFT_EXAMPLES = [['write and read', 'put city Delhi', 'get city', 'delete city'], ['change the leader', 'transfer g1 n2', 'campaign g1 n3'],
+  ['compact the logs', 'snapshot g1']];
 const SHARDING_EXAMPLES = [
   ['write and read', 'put city Delhi', 'get city', 'locate city', 'bench --fill --keys 500'],
   ['move shards', 'move 5 g2', 'join g3 n2 n3 n6 --plan', 'leave g1 --plan'],

@@ -52,10 +52,6 @@ export function post(path, body) {
   if (path === 'lesson') {
     return postLessonLine(body);
   }
-  if (/^(kvctl )?(help\b|--help$|-h$|\?$)/.test(body)) {
-    $('help').showModal();
-    return Promise.resolve({code: 0, out: '', err: ''});
-  }
   return new Promise(resolve => core.run(body.replace(/^kvctl /, '').replaceAll('\n', ' '), (kind, json) => resolve(JSON.parse(json))));
 }
 
@@ -130,7 +126,6 @@ function adaptPage() {
     faster.setAttribute('aria-pressed', speed > 1);
   };
   $('slow').after(faster);
-  $('lessons').disabled = true;
   $('pause').title = 'Stops time (space bar); the arrow keys move one step at a time';
   const other = Object.assign(document.createElement('a'), {id: 'other', href: isSharded ? '#raft' : '#sharding', textContent: isSharded ? 'Raft' : 'Sharding'});
   document.querySelector('h1').firstChild.replaceWith(isSharded ? 'Sharding' : 'Raft in your browser', other);
@@ -188,7 +183,6 @@ export const ready = loadCore().then(async compiled => {
   isSharded ? startShardedCluster() : startRaftGroup();
   await waitForPaint(); // Parsing the lessons must not delay the first picture.
   core.loadLessons($('lessons-text').textContent);
-  $('lessons').disabled = false;
   startClock();
   if (lessons.some(each => each.name === params.get('lesson'))) {
     post('lesson', `begin ${params.get('lesson')}`);

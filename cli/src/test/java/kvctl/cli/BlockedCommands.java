@@ -18,7 +18,7 @@ public final class BlockedCommands {
             incr k; ttl k 1m; persist k; txn put k 2; scan; keys; import DIR/keys.tsv; export; status; doctor; log g1
             explain join g3 n1 n2 n3; shards; locate k; query
             kill n3; stop n2; start all; restart all; restart n2; pause n2; resume all; partition n1; isolate n1; cut n1-n3
-            delay n3 1ms; drop n3 1%; clog n3; duplicate n3 1%; reorder n3 1%; disk n3 full; clock n3 +1s; campaign g1 n3
+            delay n3 1ms; drop n3 1%; clog n3; duplicate n3 1%; reorder n3 1%; disk n3 full; clock n3 +1s; campaign g1 n3; snapshot g1
             client at n3; faults; heal; mend; mend n1; slow 2; node remove n1; node remove n3; replica add g1 n4
             replica remove g1 n1 --yes; replica move g1 n1 n4; replica move g2 n3 n1; rebalance --without n1; transfer g1 n3
             join g3; join g3 n2 n3; join g3 n3 --yes; leave g2; move 0 g2; migrate pause; migrate resume; migrate slow 1s

@@ -202,8 +202,8 @@ final class DeploymentIT {
         operator.run(CONNECT);
         operator.run("kvctl wait healthy");
         await().atMost(Duration.ofMinutes(1))
-                .untilAsserted(
-                        () -> assertThat(machines.get(4).journal()).containsPattern("in term \\d+, leader n\\d"));
+                .untilAsserted(() ->
+                        assertThat(machines.get(4).journal()).containsPattern("(follows n\\d|is leader) in term"));
         operator.awaitWrite();
     }
 

@@ -70,6 +70,7 @@ final class NamesakeClusterIT {
             disk: n1 full
             clock: n1 +1s
             campaign: g1 n1
+            snapshot: g1
             client: at n1
             check run: --for 1s
             nemesis run: --for 1s

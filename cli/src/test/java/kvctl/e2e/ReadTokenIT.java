@@ -21,7 +21,7 @@ final class ReadTokenIT {
             put k 2; append k 2; delete k; cas k 1 2; incr k; ttl k 1m; persist k; txn put k 2
             import DIR/keys.tsv; explain put k 2; explain append k 2; partition n1; isolate n1; cut n1-n2; delay n1 1ms
             drop n1 1%; clog n1; duplicate n1 1%; reorder n1 1%; disk n1 full; clock n1 +1s
-            campaign g1 n3; heal; mend; check run --for 2s; check start; nemesis start --faults cut
+            campaign g1 n3; snapshot g1; heal; mend; check run --for 2s; check start; nemesis start --faults cut
             nemesis run --faults cut --for 2s
             bench --ops 100; slow 2; demo stale; cluster verify; backup DIR/b; restore DIR/backup --missing
             replica add g2 n3; replica remove g1 n3 --yes; replica move g2 n2 n3; transfer g2 n2; join g3; leave g2

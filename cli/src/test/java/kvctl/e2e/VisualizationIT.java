@@ -63,6 +63,7 @@ final class VisualizationIT {
         Path profile = Files.createDirectories(temp.resolve("profile"));
         try (BrowserPage page = BrowserPage.open(profile, address)) {
             assertOverviewShowsFaultAndLag(page, shared);
+            assertQuestionMarkOpensHelp(page);
             String old = awaitDisplayedLeader(page);
             assertClickShowsLeaderState(page, old);
             clickMenuItem(page, jsNodeCircle(old), "Kill");
@@ -425,5 +426,12 @@ final class VisualizationIT {
 
     private String readRaftLog(KvctlRunner runner) throws Exception {
         return runner.run("log", "g1").assertSuccess().out();
+    }
+
+    private static void assertQuestionMarkOpensHelp(BrowserPage page) {
+        page.evaluate(
+                "(document.getElementById('line').value = '?', document.getElementById('shell').requestSubmit())");
+        page.awaitExpressionValue("document.getElementById('help').open", "true");
+        page.evaluate("document.getElementById('help').close()");
     }
 }

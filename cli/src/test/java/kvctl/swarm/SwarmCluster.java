@@ -35,7 +35,7 @@ final class SwarmCluster {
 
     /** Matches the log lines about failures, and about a node that starts an election after the first one. */
     private static final Pattern RELEVANT_LOG_LINE =
-            Pattern.compile("WARN|ERROR|OutOfMemory|Exception| CANDIDATE in term (?!1\\b)");
+            Pattern.compile("WARN|ERROR|OutOfMemory|Exception| starts an election in term (?!1\\b)");
 
     private final Scenario.Layout layout;
     private final Path home;

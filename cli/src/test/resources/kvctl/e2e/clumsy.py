@@ -35,6 +35,8 @@ for line in sys.stdin:
         reply.update(type="error", code=13, text="out of cheese")
     elif mistake == "flush":
         sys.argv.append("buffered")
+    elif mistake == "unbuffered":
+        del sys.argv[1:]
     elif request["type"] == "cas":
         reply.update(type="error", code=10, text="not supported")
     write(message["src"], reply)

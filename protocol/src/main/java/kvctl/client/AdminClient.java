@@ -178,6 +178,12 @@ public final class AdminClient {
         return sendToNode("campaign", nodeId, new Request.Campaign(groupId), timeout);
     }
 
+    /** Makes a node discard the applied entries of a group's log, waiting at most {@code timeout}. */
+    @Internal
+    public CompletableFuture<Response> compactLogAsync(int nodeId, int groupId, Duration timeout) {
+        return sendToNode("snapshot", nodeId, new Request.CompactLog(groupId), timeout);
+    }
+
     /**
      * Performs a linearizable read of the configuration with the given number, or of the latest configuration if the
      * number is 0.

@@ -293,7 +293,7 @@ final class ClientErrors {
     private static String describeShardOrGroup(Call call) {
         return call.shardId >= 0
                 ? "Shard " + call.shardId
-                : call.groupId == ShardMap.CONTROLLER ? "The controller" : "Group " + call.groupId;
+                : call.groupId == ShardMap.CONTROLLER ? "The controller" : "The group";
     }
 
     private static KvException writeOutcomeUnknownError(Call call, String message) {
@@ -376,7 +376,11 @@ final class ClientErrors {
                 down.add(node);
             }
         }
-        String subject = call.targetsExternalProgram ? "The cluster" : describeShardOrGroup(call);
+        String subject = call.targetsExternalProgram
+                ? "The cluster"
+                : call.shardId < 0 && call.groupId != ShardMap.CONTROLLER
+                        ? "Group " + group.name()
+                        : describeShardOrGroup(call);
         String waited = formatWaitTime(call, nowMs);
         boolean allUnreachable = down.stream().allMatch(node -> errorCodeOf(node) == KvException.Code.UNREACHABLE);
         if (down.size() == replicas.size() && (allUnreachable || call.lastRejectionCode == null)) {

@@ -56,7 +56,9 @@ public enum Feature {
     /** The version that a node's data needs, in its health report. */
     DATA_VERSION_REPORT(14, Gate.RECEIVER),
     /** The limit that the target of a migration sets on the size of chunks. */
-    CHUNK_LIMITS(14, Gate.RECEIVER);
+    CHUNK_LIMITS(14, Gate.RECEIVER),
+    /** Compacting a log on request. */
+    LOG_COMPACTION(14, Gate.RECEIVER);
 
     /** The processes that must support a feature before it is used. */
     public enum Gate {

@@ -95,7 +95,7 @@ public record NodeSight(int nodeId, long nowMs, List<Replica> replicas, List<Eve
      * <tr><td>silence<td>the replica has not heard from the leader {@code peerId} for {@code value} ms
      * <tr><td>stands<td>the replica starts an election in {@code term}
      * <tr><td>votes<td>the replica votes for {@code peerId} in {@code term}
-     * <tr><td>refuses<td>the replica denies its vote to {@code peerId}
+     * <tr><td>refuses<td>the replica denies its vote to {@code peerId}; {@code text} is the reason
      * <tr><td>leads<td>the replica becomes leader in {@code term}
      * <tr><td>follows<td>the replica becomes a follower of {@code peerId} in {@code term}
      * <tr><td>steps-down<td>the leader steps down; {@code text} is the reason: newer-term, no-majority or removed
@@ -104,6 +104,8 @@ public record NodeSight(int nodeId, long nowMs, List<Replica> replicas, List<Eve
      * the description; the event belongs to no group
      * <tr><td>shards<td>the group that this replica leads has taken over shards; {@code text} lists their ids,
      * separated by spaces
+     * <tr><td>compacts, receives, installs, becomes, freezes, keeps, ignores<td>a compaction, the start and the end of a
+     * snapshot, a promotion, a freeze, a cancelled move and a slow leader; {@code text} continues the verb
      * <tr><td>remark<td>the node's external program has misbehaved, as described by {@code text}
      * </table>
      *

@@ -565,8 +565,17 @@ public sealed interface Request {
         }
     }
 
+    /** Makes a node discard the applied entries of a group's log. */
+    @Internal
+    record CompactLog(int groupId) implements Request {
+        @Override
+        public int leastVersion() {
+            return Feature.LOG_COMPACTION.version();
+        }
+    }
+
     /**
-     * Forces a follower to start an election immediately, even if its leader is healthy. This does not wait for the
+     * Forces a voter to start an election immediately, even if its leader is healthy. This does not wait for the
      * leader's lease to expire, so only nodes with fault injection enabled accept it.
      */
     record Campaign(int groupId) implements Request {

@@ -33,6 +33,7 @@ final class RequestCodec {
     private static final int GET_DIAGNOSTICS = 41;
     private static final int GET_ENTRY_SUMMARIES = 42;
     private static final int CAMPAIGN = 43;
+    private static final int COMPACT_LOG = 44;
     private static final int EXPLAIN = 51;
     private static final int GET_TRACE = 52;
     private static final int CAS_VALUE = 61;
@@ -181,6 +182,9 @@ final class RequestCodec {
         } else if (request instanceof Request.Campaign campaign) {
             out.u8(CAMPAIGN);
             out.varint(campaign.groupId());
+        } else if (request instanceof Request.CompactLog compact) {
+            out.u8(COMPACT_LOG);
+            out.varint(compact.groupId());
         } else if (request instanceof Request.GetWay get) {
             out.u8(GET_TRACE);
             out.u64(get.wayId());
@@ -292,6 +296,7 @@ final class RequestCodec {
             case GET_VERSION -> new Request.GetVersion();
             case GET_DIAGNOSTICS -> new Request.GetSight(in.varint());
             case GET_ENTRY_SUMMARIES -> new Request.GetEntryTexts(in.varint(Limits.MAX_ENTRY_SUMMARIES));
+            case COMPACT_LOG -> new Request.CompactLog(in.varintAsInt());
             case CAMPAIGN -> new Request.Campaign(in.varintAsInt());
             case GET_HOST_HEALTH -> new Request.GetVitals();
             case RECORD_BACKUP -> new Request.NoteBackup();

@@ -129,6 +129,7 @@ final class SampleFrames {
                 new Request.GetSight(randomLong()),
                 new Request.GetEntryTexts(random.nextInt(Limits.MAX_ENTRY_SUMMARIES + 1)),
                 new Request.Campaign(randomInt()),
+                new Request.CompactLog(1),
                 new Request.CasValue(requestId(), randomBytes(), randomBytes(), randomBytes()),
                 new Request.Send(randomBytes()),
                 new Request.Explain(random.nextLong(), new Request.Get(randomBytes())),

@@ -47,6 +47,7 @@ public final class MultiRaft {
     private long nextApplyMs = Long.MIN_VALUE;
 
     private long nextChunkRetryMs = Long.MAX_VALUE;
+    private RaftObserver observer = RaftObserver.NONE;
 
     /** Creates a node whose logs are limited only by the settings of each group. */
     public MultiRaft(int nodeId, RaftStore store, Outbox outbox) {
@@ -103,6 +104,14 @@ public final class MultiRaft {
         }
     }
 
+    public void setObserver(RaftObserver newObserver) {
+        observer = newObserver;
+    }
+
+    public RaftObserver observer() {
+        return observer;
+    }
+
     // --- inputs ---
 
     /**
@@ -112,7 +121,7 @@ public final class MultiRaft {
     public void receive(int groupId, int from, Message message, long nowMs) {
         Replica replica = replicas.get(groupId);
         if (replica != null && !(message instanceof Message.InstallSnapshot && isStoreFull())) {
-            replica.receive(from, logMemory.admit(message), nowMs);
+            replica.receive(from, logMemory.admit(message), observer, nowMs);
         }
     }
 
@@ -248,16 +257,26 @@ public final class MultiRaft {
     }
 
     /**
-     * Forces a follower to start an election as if it had received TimeoutNow from its leader. That leader may still
+     * Forces a replica to start an election as if it had received TimeoutNow from its leader. That leader may still
      * rely on its lease, so this is a fault comparable to a clock jump (HAZARDS C6).
      *
-     * @return false if the replica is not a follower that is eligible to become leader
+     * @return false if the replica is the leader, or is not eligible to become it
      */
     public boolean forceElection(int groupId, long nowMs) {
-        Raft raft = replicas.get(groupId).raft;
-        long term = raft.currentTerm();
-        raft.receive(nodeId, new Message.TimeoutNow(term, nodeId, raft.log.lastIndex()), nowMs);
-        return raft.currentTerm() > term;
+        boolean hasStarted = replicas.get(groupId).raft.forceElection(nowMs);
+        if (hasStarted) {
+            observer.onElectionForced(groupId);
+        }
+        return hasStarted;
+    }
+
+    /** Discards all applied entries of a log. A follower that is missing one of them then needs a snapshot. */
+    public void compactLog(int groupId) {
+        Replica replica = replicas.get(groupId);
+        long lastApplied = replica.status().lastApplied();
+        if (replica.compactLog(lastApplied)) {
+            observer.onLogCompacted(groupId, lastApplied);
+        }
     }
 
     /**

@@ -13,6 +13,7 @@ import kvctl.raft.Message.ReadIndex;
 import kvctl.raft.Message.RequestVote;
 import kvctl.raft.Message.RequestVoteReply;
 import kvctl.raft.Message.TimeoutNow;
+import kvctl.raft.RaftObserver.VoteRefusal;
 import kvctl.raft.RaftStatus.Role;
 import kvctl.raft.Ready.OutgoingMessage;
 import kvctl.raft.Ready.SnapshotChunkRequest;
@@ -85,6 +86,10 @@ final class Raft {
     private StateMachine.@Nullable SnapshotSink pendingSnapshot;
     private List<OutgoingMessage> afterSave = new ArrayList<>();
 
+    /** The reason why the last message did not get the vote that it requested. {@link Replica} reports and clears it. */
+    @Nullable
+    VoteRefusal voteRefusal;
+
     // Linearizable reads for ReadCoordinator to complete: those confirmed by a heartbeat round, and those that failed
     // because leadership was lost.
     final List<LeaderState.PendingRead> confirmedReads = new LinkedList<>();
@@ -131,6 +136,7 @@ final class Raft {
     /** Applies the rule for terms (Figure 2, rules for all servers), and then handles the message. */
     void receive(int from, Message message, long nowMs) {
         if (wouldDisruptLeader(from, message, nowMs)) {
+            voteRefusal = message instanceof RequestVote ? VoteRefusal.LIVE_LEADER : null;
             return;
         }
         if (message.term() > currentTerm && !hasProposedTerm(message)) {
@@ -269,6 +275,17 @@ final class Raft {
                 && !hasLiveLeader(nowMs)
                 && (!isRepeated || nowMs >= refuseRepeatedPreVoteUntilMs)
                 && log.isCandidateLogUpToDate(preVote.lastLogIndex(), preVote.lastLogTerm());
+        if (!grant) {
+            voteRefusal = hasLiveLeader(nowMs)
+                    ? VoteRefusal.LIVE_LEADER
+                    : preVote.term() <= currentTerm
+                            ? VoteRefusal.OLDER_TERM
+                            : explainRefusal(
+                                    from,
+                                    preVote.lastLogIndex(),
+                                    preVote.lastLogTerm(),
+                                    VoteRefusal.REPEATED_CANDIDATE);
+        }
         afterSave.add(new OutgoingMessage(from, new PreVoteReply(grant ? preVote.term() : currentTerm, grant)));
     }
 
@@ -295,8 +312,19 @@ final class Raft {
         if (grant) {
             votedFor = request.candidateId();
             resetElectionTimerFor(from, nowMs);
+        } else {
+            voteRefusal = request.term() < currentTerm
+                    ? VoteRefusal.OLDER_TERM
+                    : explainRefusal(from, request.lastLogIndex(), request.lastLogTerm(), VoteRefusal.ALREADY_VOTED);
         }
         afterSave.add(new OutgoingMessage(from, new RequestVoteReply(currentTerm, grant)));
+    }
+
+    private VoteRefusal explainRefusal(int from, long lastLogIndex, long lastLogTerm, VoteRefusal otherwise) {
+        if (!log.isCandidateLogUpToDate(lastLogIndex, lastLogTerm)) {
+            return VoteRefusal.OLDER_LOG;
+        }
+        return eligibility.canVoteFor(from, commitIndex) ? otherwise : VoteRefusal.NOT_ELIGIBLE;
     }
 
     private void handleRequestVoteReply(int from, RequestVoteReply reply, long nowMs) {
@@ -316,6 +344,15 @@ final class Raft {
         if (message.term() == currentTerm && role == Role.FOLLOWER && canTakeOver) {
             startElection(true, nowMs);
         }
+    }
+
+    /** Starts an election without a pre-vote. See {@link MultiRaft#forceElection}. */
+    boolean forceElection(long nowMs) {
+        if (role == Role.LEADER || !canCampaign()) {
+            return false;
+        }
+        startElection(true, nowMs);
+        return true;
     }
 
     private boolean hasLiveLeader(long nowMs) {

@@ -67,18 +67,21 @@ final class Replica {
 
     // --- inputs ---
 
-    void receive(int from, Message message, long nowMs) {
+    void receive(int from, Message message, RaftObserver observer, long nowMs) {
         if (from == config.nodeId()) {
             return;
         }
         if (message instanceof Message.InstallSnapshot chunk) {
             if (raft.shouldAcceptSnapshotChunk(from, chunk, nowMs)) {
-                receiveSnapshotChunk(from, chunk);
+                receiveSnapshotChunk(from, chunk, observer);
             }
         } else {
             raft.receive(from, message, nowMs);
             if (message instanceof Message.ReadIndexReply reply) {
                 reads.handleReadIndexReply(reply);
+            } else if (raft.voteRefusal != null) {
+                observer.onVoteRefused(groupId, from, message, raft.currentTerm(), raft.voteRefusal);
+                raft.voteRefusal = null;
             }
         }
     }
@@ -281,12 +284,17 @@ final class Replica {
      * @param mayWaitFor the followers for which a leader keeps large entries, as long as they keep up
      */
     void maybeCompactLog(long targetBytes, IntPredicate mayWaitFor, long nowMs) {
-        long first = raft.log.firstIndex();
         long upTo = compaction.lastCompactableIndex(
                 targetBytes,
                 () -> raft.isLeader()
                         ? raft.leaderState().lastIndexOnFollowersThatKeepUp(mayWaitFor, nowMs)
                         : Long.MAX_VALUE);
+        compactLog(upTo);
+    }
+
+    /** Discards the applied entries up to an index, and returns whether there were any. */
+    boolean compactLog(long upTo) {
+        long first = raft.log.firstIndex();
         if (upTo >= first) {
             List<Entry> dropped = outgoingSnapshots.isEmpty() ? List.of() : raft.log.slice(first, upTo, Long.MAX_VALUE);
             raft.maybeCompactLog(upTo);
@@ -294,6 +302,7 @@ final class Replica {
                 outgoingSnapshots.values().forEach(transfer -> transfer.retainEntries(dropped, config.limits()));
             }
         }
+        return raft.log.firstIndex() > first;
     }
 
     /** Returns true if this replica leads and has entries that it will be able to discard without new proposals. */
@@ -607,7 +616,7 @@ final class Replica {
         }
     }
 
-    private void receiveSnapshotChunk(int from, Message.InstallSnapshot chunk) {
+    private void receiveSnapshotChunk(int from, Message.InstallSnapshot chunk, RaftObserver observer) {
         if (incomingSnapshot != null && incomingSnapshot.isChunkFromOlderTransfer(chunk)) {
             return;
         }
@@ -619,6 +628,7 @@ final class Replica {
             abortIncomingSnapshot();
             incomingSnapshot = new IncomingSnapshot(
                     chunk, machine.startReceivingSnapshot(chunk.lastIncludedIndex(), chunk.lastIncludedTerm()));
+            observer.onSnapshotStarted(groupId, chunk);
         }
         if (chunk.offset() != incomingSnapshot.offset) {
             raft.sendInstallSnapshotReply(from, chunk, incomingSnapshot.offset);
@@ -635,6 +645,7 @@ final class Replica {
         } else {
             raft.installSnapshot(from, chunk, incomingSnapshot.sink);
             incomingSnapshot = null;
+            observer.onSnapshotInstalled(groupId, chunk);
         }
     }
 

@@ -55,6 +55,8 @@ final class AdminHandler {
             pending.respond(handleLeadershipTransfer(transfer));
         } else if (request instanceof Request.Campaign campaign) {
             pending.respond(handleStartElection(campaign.groupId()));
+        } else if (request instanceof Request.CompactLog compact) {
+            pending.respond(handleCompactLog(compact.groupId()));
         } else if (request instanceof Request.GetEntryTexts get) {
             pending.respond(
                     pending.isSinkFull()
@@ -222,6 +224,7 @@ final class AdminHandler {
         } else if (groups.isMemberResponsive(groupId, transfer.toNodeId())) {
             // Do not transfer leadership to an unresponsive node, because writes are blocked until the target has
             // caught up.
+            raft.observer().onTransferStarted(groupId, "a command requested it");
             raft.transferLeadership(groupId, transfer.toNodeId(), replicaManager.nowMs());
         }
         return new Response.Ok();
@@ -233,9 +236,17 @@ final class AdminHandler {
         } else if (!raft.groupIds().contains(groupId)) {
             return groups.noReplicaRejection(groupId);
         }
-        String message = "%s can't start an election in %s now: only a voting follower can.";
+        String message = "%s can't start an election in %s now: only a voter that is not the leader can.";
         return raft.forceElection(groupId, replicaManager.nowMs())
                 ? new Response.Ok()
                 : new Refused(Code.CONFLICT, message.formatted(self.name(), leaders.groupName(groupId)), 0);
+    }
+
+    private Response handleCompactLog(int groupId) {
+        if (!raft.groupIds().contains(groupId)) {
+            return groups.noReplicaRejection(groupId);
+        }
+        raft.compactLog(groupId);
+        return new Response.Ok();
     }
 }

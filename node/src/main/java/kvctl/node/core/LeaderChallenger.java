@@ -247,6 +247,7 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
             requestTransferIfDue(challenge, status, nowMs);
         } else if (score.hasFasterMajority() && nowMs >= challenge.nextRequestMs) {
             challenge.isIgnoring = true;
+            raft.observer().onLeaderIgnored(groupId, leaderId);
             log.accept(leaders.nodeName(nodeId) + " ignores " + leaders.nodeName(leaderId) + ", which has not handed "
                     + leaders.groupName(groupId) + " over, so that another leader is elected");
         }

@@ -33,6 +33,7 @@ import kvctl.protocol.SlowNode;
 import kvctl.raft.Message;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.Outbox;
+import kvctl.raft.RaftObserver;
 import kvctl.raft.RaftStatus;
 import kvctl.storage.Storage;
 import kvctl.storage.common.CodeProbe;
@@ -555,7 +556,7 @@ public final class NodeCore {
         if (watermarks.freeSpaceLevelOf(nodeId) != DiskSpaceTracker.Level.ENOUGH) {
             DiskSpaceTracker.Level requiredLevel = DiskSpaceTracker.Level.values()[
                     watermarks.freeSpaceLevelOf(nodeId).ordinal() - 1];
-            transferLeaderships(requiredLevel, nowMs);
+            transferLeaderships(requiredLevel, "its storage is nearly full", nowMs);
         }
     }
 
@@ -647,9 +648,10 @@ public final class NodeCore {
         return reporter.replicaDiagnostics(nowMs);
     }
 
-    /** Sets an observer that sees each outgoing Raft message before it is sent. */
-    public void setMessageObserver(Outbox observer) {
+    /** Sets an observer that sees the replicas' decisions, and each outgoing Raft message before it is sent. */
+    public <T extends Outbox & RaftObserver> void setObserver(T observer) {
         messageObserver = observer;
+        raft.setObserver(observer);
     }
 
     public WatchEventBuffer watchHistory() {
@@ -681,16 +683,17 @@ public final class NodeCore {
      * ids of the groups in which a transfer was started.
      */
     public List<Integer> transferLeaderships(long nowMs) {
-        return transferLeaderships(DiskSpaceTracker.Level.NONE, nowMs);
+        return transferLeaderships(DiskSpaceTracker.Level.NONE, "it is shutting down", nowMs);
     }
 
-    private List<Integer> transferLeaderships(DiskSpaceTracker.Level requiredLevel, long nowMs) {
+    private List<Integer> transferLeaderships(DiskSpaceTracker.Level requiredLevel, String reason, long nowMs) {
         List<Integer> transferring = new ArrayList<>();
         int previousTarget = 0;
         for (int groupId : raft.groupIds()) {
             RaftStatus.FollowerStatus target =
                     leaders.selectTransferTarget(raft.replicaStatus(groupId), requiredLevel, previousTarget, nowMs);
             if (target != null) {
+                raft.observer().onTransferStarted(groupId, reason);
                 raft.transferLeadership(groupId, target.nodeId(), nowMs);
                 transferring.add(groupId);
                 previousTarget = replicaManager.prefersColocatedLeaders() ? target.nodeId() : 0;

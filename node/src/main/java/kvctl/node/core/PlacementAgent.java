@@ -209,6 +209,13 @@ final class PlacementAgent implements PlacementManager.Host {
         if (status.currentTerm() == request.term()
                 && findCandidateIds(status).contains(request.toNodeId())
                 && !challenger.isKeptBySnapshot(request.toNodeId(), status)) {
+            boolean isTakeover = from == request.toNodeId() && from != raft.leaderId(ShardMap.CONTROLLER);
+            raft.observer()
+                    .onTransferStarted(
+                            groupId,
+                            isTakeover
+                                    ? "that node is faster or reaches more nodes"
+                                    : "automatic placement prefers that node");
             raft.transferLeadership(groupId, request.toNodeId(), nowMs);
         }
     }

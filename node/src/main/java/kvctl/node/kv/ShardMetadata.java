@@ -105,11 +105,11 @@ final class ShardMetadata {
     }
 
     /** Returns the rejection of a request that reaches a group that does not serve the shard. */
-    Response wrongGroupResponse(int groupId) {
+    Response wrongGroupResponse() {
         return new Response.Refused(
                 Response.Code.WRONG_GROUP,
-                "Group %d does not serve shard %d: there it is %s."
-                        .formatted(groupId, id, status.name().toLowerCase(Locale.ROOT)),
+                "The group does not serve shard %d: there it is %s."
+                        .formatted(id, status.name().toLowerCase(Locale.ROOT)),
                 0);
     }
 

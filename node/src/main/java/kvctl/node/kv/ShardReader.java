@@ -62,7 +62,7 @@ public final class ShardReader {
 
         ShardMetadata shard = shards.getOrDefault(shardId);
         if (!shard.isServed()) {
-            return shard.wrongGroupResponse(groupId);
+            return shard.wrongGroupResponse();
         }
         shard.local.reads++;
         byte[] row = keys.read(shard, ShardMetadata.rowKey(shardId, request.key()));
@@ -148,7 +148,7 @@ public final class ShardReader {
         }
         ShardMetadata shard = shards.getOrDefault(scan.shardId());
         if (!shard.isServed()) {
-            return shard.wrongGroupResponse(groupId);
+            return shard.wrongGroupResponse();
         }
         shard.local.reads++;
         ScanPageReader page = readPage(shard, scan, Math.min(scan.limit(), Limits.MAX_BULK_PAGE_ROWS), false);
@@ -167,7 +167,7 @@ public final class ShardReader {
     public Response scan(Request.MergedScan scan) {
         ShardMetadata first = shards.getOrDefault(scan.shardIds().get(0));
         if (!first.isServed()) {
-            return first.wrongGroupResponse(groupId);
+            return first.wrongGroupResponse();
         }
         List<ShardRange> ranges = new ArrayList<>();
         List<Long> versions = new ArrayList<>();
@@ -232,7 +232,7 @@ public final class ShardReader {
 
         ShardMetadata shard = shards.getOrDefault(scan.shardId());
         if (!shard.isServed()) {
-            return shard.wrongGroupResponse(groupId);
+            return shard.wrongGroupResponse();
         }
         shard.local.reads++;
         if (coversWholeShard(scan)) {
@@ -271,7 +271,7 @@ public final class ShardReader {
         ShardMetadata shard = shards.getOrDefault(watch.shardId());
         long after = afterVersion == Request.Watch.NOW ? shard.local.events.lastVersion() : afterVersion;
         if (!shard.isServed() && !shard.local.events.hasEventsAfter(after)) {
-            return shard.wrongGroupResponse(groupId);
+            return shard.wrongGroupResponse();
         }
         if (after < shard.local.events.historyStartVersion()
                 && watch.scope() == KeyEvent.Scope.KEY

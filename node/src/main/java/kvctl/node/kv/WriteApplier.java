@@ -173,7 +173,7 @@ public final class WriteApplier {
         if (!shard.isServed()) {
             // This check precedes the session lookup, because a write to the wrong group must not be recorded in a
             // session (HAZARDS E2, G4).
-            return shard.wrongGroupResponse(groupId);
+            return shard.wrongGroupResponse();
         }
         boolean isNamed = tag.isNamed();
         tag = sessions.resolveIdempotencyKey(shard, tag);

@@ -2,20 +2,39 @@ package kvctl.node.loop;
 
 import java.util.ArrayDeque;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import kvctl.protocol.Limits;
 import kvctl.protocol.NodeSight;
 import kvctl.raft.Message;
 import kvctl.raft.Outbox;
+import kvctl.raft.RaftObserver;
 import kvctl.raft.RaftStatus;
 
 /**
- * A bounded in-memory log of the node's recent events, for diagnostics clients. Votes are derived from outgoing Raft
- * messages and elections from changes in replica state; {@link StateChangeLogger} adds all other events. Only the
- * node's event loop thread uses this class.
+ * A bounded in-memory log of the node's recent events, which is the one source of {@code timeline}, the web UI and the
+ * node's text log. Events come from outgoing Raft messages, from the replicas' decisions and from changes in their state.
+ * Only the node's event loop thread uses this class.
  */
-public final class NodeEventLog implements Outbox {
+public final class NodeEventLog implements Outbox, RaftObserver {
+    /** A busy group compacts its log many times per second, which would displace all other events. */
+    private static final long COMPACTION_EVENT_INTERVAL_MS = 600_000;
+
+    /** The facts about a replica that explain or suppress its next events. */
+    private static final class ReplicaContext {
+        /** The last refused pre-vote of each candidate. A candidate that gets none keeps asking. */
+        final Map<Integer, String> refusedPreVotes = new HashMap<>();
+
+        String transferReason = "";
+        boolean isElectionForced;
+        long nextCompactionEventMs = Long.MIN_VALUE;
+    }
+
+    private final Map<Integer, ReplicaContext> contexts = new HashMap<>();
+    private Consumer<NodeSight.Event> listener = event -> {};
     private final ArrayDeque<NodeSight.Event> events = new ArrayDeque<>();
 
     /**
@@ -43,37 +62,106 @@ public final class NodeEventLog implements Outbox {
             return; // Fast path: almost all messages are AppendEntries requests or replies.
         }
         flagIfVoteMessage(message);
-        if (message instanceof Message.RequestVoteReply reply) {
-            recordVoteDecision(groupId, to, reply.voteGranted(), reply.term());
-        } else if (message instanceof Message.PreVoteReply reply && !reply.voteGranted()) {
-            recordVoteDecision(groupId, to, false, reply.term());
+        if (message instanceof Message.RequestVoteReply reply && reply.voteGranted()) {
+            add("votes", groupId, reply.term(), to, 0, "");
         } else if (message instanceof Message.TimeoutNow) {
-            add("hands-over", groupId, message.term(), to, 0, "");
+            String reason = contextOf(groupId).transferReason;
+            // Raft starts a transfer by itself only when the leader has been removed.
+            add("hands-over", groupId, message.term(), to, 0, reason.isEmpty() ? "it is leaving the group" : reason);
         }
     }
 
-    /**
-     * Records a granted or denied vote. Consecutive denials for the same candidate are recorded once, because a
-     * candidate that gets no vote keeps retrying.
-     */
-    private void recordVoteDecision(int groupId, int to, boolean granted, long term) {
-        NodeSight.Event last = events.peekLast();
-        boolean isRepeat = last != null
-                && !granted
-                && last.kind().equals("refuses")
-                && last.groupId() == groupId
-                && last.peerId() == to;
-        if (!isRepeat) {
-            add(granted ? "votes" : "refuses", groupId, term, to, 0, "");
+    void setListener(Consumer<NodeSight.Event> newListener) {
+        listener = newListener;
+    }
+
+    private ReplicaContext contextOf(int groupId) {
+        return contexts.computeIfAbsent(groupId, id -> new ReplicaContext());
+    }
+
+    void forgetGroup(int groupId) {
+        contexts.remove(groupId);
+    }
+
+    @Override
+    public void onVoteRefused(int groupId, int candidateId, Message request, long term, VoteRefusal reason) {
+        String text = switch (reason) {
+            case OLDER_TERM -> "the candidate's term is older";
+            case LIVE_LEADER -> "it has a live leader";
+            case OLDER_LOG -> "the candidate's log is older";
+            case ALREADY_VOTED -> "it has already voted";
+            case NOT_ELIGIBLE -> "it may not vote for that node yet";
+            case REPEATED_CANDIDATE -> "other nodes may ask first";
+        };
+        String refusal = term + text;
+        if (request instanceof Message.RequestVote
+                || !refusal.equals(contextOf(groupId).refusedPreVotes.put(candidateId, refusal))) {
+            add("refuses", groupId, term, candidateId, 0, text);
         }
     }
 
+    @Override
+    public void onTransferStarted(int groupId, String reason) {
+        contextOf(groupId).transferReason = reason;
+    }
+
+    @Override
+    public void onElectionForced(int groupId) {
+        contextOf(groupId).isElectionForced = true;
+    }
+
+    @Override
+    public void onLeaderIgnored(int groupId, int leaderId) {
+        add("ignores", groupId, 0, leaderId, 0, "its slow leader, which has not handed over");
+    }
+
+    @Override
+    public void onLogCompacted(int groupId, long lastIndex) {
+        postponeCompactionEvents(groupId);
+        add("compacts", groupId, 0, 0, lastIndex, "its log up to entry " + lastIndex);
+    }
+
+    @Override
+    public void onSnapshotStarted(int groupId, Message.InstallSnapshot chunk) {
+        add(
+                "receives",
+                groupId,
+                chunk.term(),
+                chunk.leaderId(),
+                chunk.lastIncludedIndex(),
+                "a snapshot: it has missed compacted entries");
+    }
+
+    @Override
+    public void onSnapshotInstalled(int groupId, Message.InstallSnapshot chunk) {
+        postponeCompactionEvents(groupId);
+        long index = chunk.lastIncludedIndex();
+        add("installs", groupId, chunk.term(), chunk.leaderId(), index, "the snapshot, up to entry " + index);
+    }
+
+    private void postponeCompactionEvents(int groupId) {
+        contextOf(groupId).nextCompactionEventMs = wallMs.getAsLong() + COMPACTION_EVENT_INTERVAL_MS;
+    }
+
     /**
-     * Records the election events that are implied by two successive states of a replica.
+     * Records the events that are implied by two successive states of a replica.
      *
      * @param nowMs the current time on the replica clock
      */
-    public void recordElectionEvents(RaftStatus before, RaftStatus current, long nowMs) {
+    public void recordChanges(RaftStatus before, RaftStatus current, long nowMs) {
+        int groupId = current.groupId();
+        recordElectionEvents(before, current, nowMs);
+        if (current.firstLogIndex() > before.firstLogIndex()
+                && wallMs.getAsLong() >= contextOf(groupId).nextCompactionEventMs) {
+            onLogCompacted(groupId, current.firstLogIndex() - 1);
+        }
+        if (current.members().hasVoterOnNode(current.nodeId())
+                && !before.members().hasVoterOnNode(current.nodeId())) {
+            add("becomes", groupId, current.currentTerm(), 0, 0, "a voter: it has caught up as a learner");
+        }
+    }
+
+    private void recordElectionEvents(RaftStatus before, RaftStatus current, long nowMs) {
         int self = current.nodeId();
         boolean isNewTerm = current.currentTerm() > before.currentTerm();
         boolean wasLeader = before.role() == RaftStatus.Role.LEADER;
@@ -92,7 +180,10 @@ public final class NodeEventLog implements Outbox {
             add("silence", current.groupId(), before.currentTerm(), before.leaderId(), silentMs, "");
         }
         if (startedElection) {
-            add("stands", current.groupId(), current.currentTerm(), 0, 0, "");
+            ReplicaContext context = contextOf(current.groupId());
+            add("stands", current.groupId(), current.currentTerm(), 0, 0, context.isElectionForced ? "forced" : "");
+            context.isElectionForced = false;
+            context.transferReason = "";
         }
         if (isLeader && (isNewTerm || !wasLeader)) {
             add("leads", current.groupId(), current.currentTerm(), 0, 0, "");
@@ -149,6 +240,7 @@ public final class NodeEventLog implements Outbox {
             events.remove();
         }
         events.add(new NodeSight.Event(++lastNumber, wallMs.getAsLong(), kind, groupId, term, peerId, value, text));
+        listener.accept(events.getLast());
     }
 
     /** Returns the events whose number is greater than {@code lastSeen}, oldest first. */

@@ -82,7 +82,7 @@ public final class NodeLoop {
                 outputs.metrics(),
                 eventLog);
         storage.setPrefetchListener(inbox::wake);
-        core.setMessageObserver(eventLog);
+        core.setObserver(eventLog);
         core.setPlacementLog(message -> LOG.info("placement: {}", message));
         this.tracer = new RequestTracer(core);
         this.clock = new RaftTimerClock(MonotonicClock.nowMs(), System.currentTimeMillis(), faults::toSkewedTimeMs);

@@ -9,6 +9,8 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.core.NodeCore;
+import kvctl.node.health.GroupEventFormatter;
+import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.RaftStatus;
 import org.slf4j.Logger;
@@ -31,6 +33,10 @@ final class StateChangeLogger {
     private DiskSpaceTracker.Level lastDiskLevel = DiskSpaceTracker.Level.ENOUGH;
     private List<String> lastFaults = List.of();
     private ShardMap lastMap;
+    private final MigrationEventRecorder migrationEvents;
+
+    /** The names of the local groups. The shard map no longer has a group when its replica is deleted. */
+    private final Map<Integer, String> groupNames = new TreeMap<>();
 
     /**
      * Creates a logger that observes the given node core.
@@ -52,6 +58,19 @@ final class StateChangeLogger {
         this.faults = faults;
         this.metrics = metrics;
         this.lastMap = core.shardMap();
+        this.migrationEvents = new MigrationEventRecorder(core, eventLog);
+        eventLog.setListener(this::logEvent);
+    }
+
+    private void logEvent(NodeSight.Event event) {
+        // Every node logs the faults and the shards' owners in more detail.
+        if (!List.of("fault", "healed", "shards").contains(event.kind())) {
+            LOG.info(
+                    "{}: {}{}",
+                    groupNames.getOrDefault(event.groupId(), core.groupName(event.groupId())),
+                    GroupEventFormatter.format(event, core.nodeName(event.peerId())),
+                    event.kind().equals("follows") ? " in term " + event.term() : "");
+        }
     }
 
     /**
@@ -65,17 +84,20 @@ final class StateChangeLogger {
             RaftStatus before = lastStatuses.put(groupId, current);
             if (before != null) {
                 logReplicaChanges(core.groupName(groupId), before, current);
-                eventLog.recordElectionEvents(before, current, nowMs);
+                eventLog.recordChanges(before, current, nowMs);
             } else {
+                groupNames.put(groupId, core.groupName(groupId));
                 logReplicaStart(core.groupName(groupId), current);
             }
         }
         for (int groupId : List.copyOf(lastStatuses.keySet())) {
             if (!core.localGroupIds().contains(groupId)) {
                 lastStatuses.remove(groupId);
-                LOG.info("group {} was removed, and its replica was deleted", groupId);
+                eventLog.forgetGroup(groupId);
+                LOG.info("{}: the replica on this node was deleted", groupNames.remove(groupId));
             }
         }
+        migrationEvents.poll();
         logShardChanges(lastMap, core.shardMap());
         lastMap = core.shardMap();
         logDiskAndFaultChanges();
@@ -91,17 +113,15 @@ final class StateChangeLogger {
                 current.lastApplied(),
                 current.recovering() ? ", must recover its data before it votes" : "");
         if (current.leaderId() != 0) {
-            logRole(group, current);
+            boolean isLeader = current.leaderId() == current.nodeId();
+            eventLog.add(
+                    isLeader ? "leads" : "follows",
+                    current.groupId(),
+                    current.currentTerm(),
+                    isLeader ? 0 : current.leaderId(),
+                    0,
+                    "");
         }
-    }
-
-    private void logRole(String group, RaftStatus status) {
-        LOG.info(
-                "{}: {} in term {}, leader {}",
-                group,
-                status.role(),
-                status.currentTerm(),
-                core.nodeName(status.leaderId()));
     }
 
     private void logReplicaChanges(String group, RaftStatus before, RaftStatus current) {
@@ -120,12 +140,6 @@ final class StateChangeLogger {
         }
         if (current.leaderId() != before.leaderId()) {
             metrics.recordEvent(NodeMetrics.CountedEvent.LEADER_CHANGED);
-        }
-        boolean hasChanged = before.role() != current.role()
-                || before.currentTerm() != current.currentTerm()
-                || before.leaderId() != current.leaderId();
-        if (hasChanged) {
-            logRole(group, current);
         }
     }
 

@@ -19,6 +19,7 @@ import kvctl.node.fault.SimFaultInjector;
 import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.loop.Inbox;
 import kvctl.node.loop.IterationDriver;
+import kvctl.node.loop.NodeEventLog;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.placement.LatencyMonitor;
 import kvctl.node.placement.PlacementManager;
@@ -110,6 +111,7 @@ public final class SimServer extends SimProcess {
 
     private @Nullable Storage storage;
     private @Nullable NodeCore core;
+    private NodeEventLog eventLog;
     private @Nullable WatchEventBuffer watchHistory;
     private Inbox inbox;
     private IterationDriver driver;
@@ -241,6 +243,8 @@ public final class SimServer extends SimProcess {
             NodeCore.Dependencies ports = new NodeCore.Dependencies(
                     storage, new SimPeerTransport(), random, this::processStats, memoryBudget, limits.core());
             core = new NodeCore(topology, self.id(), limits.migration(), ports, nowMs());
+            eventLog = new NodeEventLog(this::nowMs);
+            core.setObserver(eventLog);
             watchHistory = core.watchHistory();
             core.setPlacementIntervalMs(placementIntervalMs);
             core.setLatencyRoundMs(latencyRoundMs);
@@ -378,11 +382,14 @@ public final class SimServer extends SimProcess {
             scheduleBackgroundTask(0, () -> pending.respond(new Response.VitalsReply(reportLinks())));
         } else if (pending.request() instanceof Request.GetMemoryUsage) {
             scheduleBackgroundTask(0, () -> pending.respond(new Response.MemoryUsageReply(List.of())));
-        } else if (pending.request() instanceof Request.GetSight) {
+        } else if (pending.request() instanceof Request.GetSight get) {
             scheduleBackgroundTask(
                     0,
-                    () -> pending.respond(new Response.SightReply(
-                            new NodeSight(nodeId(), nowMs(), core().replicaDiagnostics(nowMs()), List.of()))));
+                    () -> pending.respond(new Response.SightReply(new NodeSight(
+                            nodeId(),
+                            nowMs(),
+                            core().replicaDiagnostics(nowMs()),
+                            eventLog.eventsAfter(get.after())))));
         } else if (inbox.offer(pending)) {
             wakeForInput();
         } else {

@@ -60,6 +60,7 @@ public final class RequestSamples {
             new Request.CancelMigrations(7),
             new Request.TransferLeadership(1, 2),
             new Request.Campaign(1),
+            new Request.CompactLog(1),
             new Request.InjectFault("f1", "", List.of(), 0, 0),
             new Request.HealFaults(""),
             new Request.SendProbe(2, 0),

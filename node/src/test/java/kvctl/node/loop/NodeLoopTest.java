@@ -209,7 +209,7 @@ class NodeLoopTest {
     void logsStateChangesButNotRequests() throws Throwable {
         List<String> lines = recordLogUntilStop(() -> {
             start();
-            await().atMost(10, TimeUnit.SECONDS).until(() -> logged.list.size() >= 4);
+            await().atMost(10, TimeUnit.SECONDS).until(() -> logged.list.size() >= 6);
             for (int seq = 1; seq <= 200; seq++) {
                 put(seq);
             }
@@ -218,8 +218,10 @@ class NodeLoopTest {
                 .containsExactlyInAnyOrder(
                         "controller: replica starts, term 0, log 1..0, applied 0",
                         "g1: replica starts, term 0, log 1..0, applied 0",
-                        "controller: LEADER in term 1, leader n1",
-                        "g1: LEADER in term 1, leader n1");
+                        "controller: starts an election in term 1",
+                        "g1: starts an election in term 1",
+                        "controller: is leader in term 1",
+                        "g1: is leader in term 1");
     }
 
     /** The leader's first message often reaches an added replica before the loop polls that replica's state. */
@@ -227,7 +229,7 @@ class NodeLoopTest {
     void logsLeaderThatReplicaFollowsFromItsStart() throws Throwable {
         createLoop("nodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }", new AcknowledgingTransport());
         core.receive(1, 2, new Message.AppendEntries(4, 2, 0, 0, List.of(), 0, 0, 1), MonotonicClock.nowMs());
-        assertThat(recordLogUntilStop(() -> loop.start("loop"))).contains("g1: FOLLOWER in term 4, leader n2");
+        assertThat(recordLogUntilStop(() -> loop.start("loop"))).contains("g1: follows n2 in term 4");
     }
 
     /** Runs an action that starts the loop, stops the loop, and returns the state changes that it has logged. */

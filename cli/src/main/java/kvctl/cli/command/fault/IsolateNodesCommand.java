@@ -6,6 +6,7 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -14,7 +15,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "isolate",
         header = "Cut all links of a node.",
-        description = "%nClients still reach the node, but it can't confirm their requests without a majority.",
+        description = "%nClients still reach the node, but it can't confirm their requests without a majority."
+                + CliText.DIVERGENT_LOGS_RECIPE,
         footer = {
             "  Isolate n2:",
             "    kvctl isolate n2",

@@ -7,6 +7,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.SlowMotion;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -19,7 +20,8 @@ import picocli.CommandLine.Parameters;
         header = "Run the cluster in slow motion, so that you can follow an election.",
         description = "%nThe clocks of all nodes run slower, and each message between nodes takes 150 ms. Nodes"
                 + " that are started later are slowed down, too. It is listed as the fault 'slow'; 'heal'"
-                + " and 'mend' remove it. 'slow n1' slows down only one node, and means 'delay n1 200ms'.",
+                + " and 'mend' remove it. 'slow n1' slows down only one node, and means 'delay n1 200ms'."
+                + CliText.DIVERGENT_LOGS_RECIPE,
         footer = {"  Run ten times slower:", "    kvctl slow", "  Go back to normal speed:", "    kvctl slow off"})
 public final class SlowMotionCommand implements Callable<Integer> {
     private final Shell shell;

@@ -269,6 +269,15 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
             return null;
         }
         ClusterView.Node leader = now.node(group.leaderId());
+        if (leader == null
+                && now.leader(groupId) != null
+                && now.leader(groupId).info().nodeId() == oldId) {
+            return "leader " + before.map().nodeName(oldId) + " has lost its majority";
+        }
+        oldId = oldId == 0 && before.group(groupId) != null ? before.actingLeaderId(before.group(groupId)) : oldId;
+        if (oldId == group.leaderId()) {
+            return "leader " + before.map().nodeName(oldId) + " has a majority";
+        }
         return "leader " + (oldId == 0 ? "none" : before.map().nodeName(oldId)) + " -> "
                 + (leader == null
                         ? "none"

@@ -10,6 +10,7 @@ import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -18,10 +19,12 @@ import picocli.CommandLine.Parameters;
 /** The {@code campaign} command, which forces the given replicas of a group to start a Raft election immediately. */
 @Command(
         name = "campaign",
-        header = "Make followers start an election now.",
+        header = "Make nodes start an election now.",
         description = "%nEach node starts a new term and requests votes, even if its leader is healthy. It wins"
                 + " only if its log is recent enough. This is a fault: like a wrong clock, it can make"
-                + " '--read lease' return a stale value. To change the leader safely, use 'transfer'.",
+                + " '--read lease' return a stale value. To change the leader safely, use 'transfer'."
+                + " On a terminal, the command waits up to two seconds for the votes, and prints them."
+                + CliText.DIVERGENT_LOGS_RECIPE,
         footer = {
             "  Let n2 challenge the leader of g1:",
             "    kvctl campaign g1 n2",
@@ -55,11 +58,17 @@ public final class ForceElectionCommand implements Callable<Integer> {
                 throw UserException.usage(node + " has no replica of " + groupName + ".", "kvctl status");
             }
         }
+        ElectionReport report =
+                shell.isTableOutput() && !shell.settings().isQuiet() ? new ElectionReport(shell, group) : null;
         NodePollResult.queryNodes(
                 shell.connection(),
                 nodes.stream().map(resolver::nodeId).toList(),
                 (client, id) ->
                         client.admin().startElectionAsync(id, group.groupId(), Duration.ofMillis(Long.MAX_VALUE)));
+        if (report != null) {
+            report.awaitAndPrint(nodes.stream().map(resolver::nodeId).toList());
+            return 0;
+        }
         try (RowWriter rows =
                 shell.openConfirmationRowWriter("campaign", Column.ofText("group"), Column.ofText("candidates"))) {
             rows.writeRow(groupName, nodes);

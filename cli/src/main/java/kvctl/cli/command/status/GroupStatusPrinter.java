@@ -52,10 +52,16 @@ final class GroupStatusPrinter {
         }
     }
 
-    /** Returns the leader's name, "none", or "unknown" if a node that could not be asked may lead the group. */
+    /**
+     * Returns the leader's name, which is in parentheses if it has no majority. Without one, returns "none", or "unknown"
+     * if a node that could not be asked may lead the group.
+     */
     static String describeLeader(Diagnosis diagnosis, GroupDiagnosis group) {
         if (group.leaderId() != 0) {
             return diagnosis.map().nodeName(group.leaderId());
+        }
+        if (diagnosis.actingLeaderId(group) != 0) {
+            return "(" + diagnosis.map().nodeName(diagnosis.actingLeaderId(group)) + ")";
         }
         boolean hasUnaskedMember =
                 group.members().stream().map(diagnosis::node).anyMatch(node -> node != null && node.isUnasked());

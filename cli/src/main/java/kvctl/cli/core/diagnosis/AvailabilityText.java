@@ -101,7 +101,8 @@ final class AvailabilityText {
                 serversThat(group -> group.state() == State.ELECTING && !unknown.contains(group));
         if (!electing.isEmpty() && !(isPrediction && sentences.isEmpty())) {
             sentences.add("Requests" + forKeysOf(electing) + " wait while " + groupNames(electing)
-                    + (electing.size() == 1 ? " elects" : " elect") + " a leader.");
+                    + (electing.size() == 1 ? " elects" : " elect") + " a leader."
+                    + text.describeActingLeaders(electing));
         }
         if (sentences.isEmpty()) {
             return null;
@@ -163,6 +164,9 @@ final class AvailabilityText {
         boolean isOne = same.size() == 1;
         String subject = groupNames(same) + (isOne ? " has" : " have");
         if (same.get(0).leaderId() == 0) {
+            if (same.stream().anyMatch(group -> diagnosis.actingLeaderId(group) != 0)) {
+                return subject + " no leader that hears from a majority.";
+            }
             String duration = describeTimeWithoutLeader(same);
             return subject + (duration.isEmpty() ? " no confirmed leader." : " had no leader" + duration + ".");
         }
@@ -178,7 +182,9 @@ final class AvailabilityText {
         } else if (group.waitsForCopy()) {
             return "catching up";
         } else if (group.leaderId() == 0) {
-            return "no leader" + describeTimeWithoutLeader(List.of(group));
+            return diagnosis.actingLeaderId(group) != 0
+                    ? "leader unconfirmed"
+                    : "no leader" + describeTimeWithoutLeader(List.of(group));
         }
         return isCommitting(group) ? "committing writes" : "leader elected";
     }

@@ -131,6 +131,7 @@ public final class CauseFinder {
                 node.condition(),
                 node.condition().responds() ? null : node.process(),
                 node.rejectsClient(),
+                node.hasLostData(),
                 node.causes());
     }
 
@@ -163,6 +164,10 @@ public final class CauseFinder {
         String logs = first.process() == null
                 ? nodes.size() == 1 ? "Check its process and its log." : "Check their processes and their logs."
                 : text.quoteCommand("cluster logs " + first.name()) + " shows what happened.";
+        if (first.hasLostData() && first.condition() == NodeCondition.DOWN) {
+            return Cause.of(subjectAndVerb(nodes, "has lost its", "have each lost their") + "data directory.")
+                    .withAdvice(text.quoteCommand("doctor") + " shows how to recover.");
+        }
         Cause plain = Cause.of(state + ".");
         return switch (first.condition()) {
             case CUT_OFF ->

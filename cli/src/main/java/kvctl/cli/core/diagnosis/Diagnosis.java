@@ -27,6 +27,7 @@ import kvctl.protocol.NodeSight;
 import kvctl.protocol.PlacementTask;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.SlowNode;
+import kvctl.protocol.Voice;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -169,6 +170,7 @@ public final class Diagnosis {
                 isCutOff ? NodeCondition.CUT_OFF : condition,
                 contact.process(),
                 contact.rejectsClient(),
+                contact.hasLostData(),
                 unreachable,
                 causes);
     }
@@ -225,7 +227,14 @@ public final class Diagnosis {
         return causes.isEmpty()
                 ? null
                 : new NodeDiagnosis(
-                        node.nodeId(), node.name(), NodeCondition.FULL, node.process(), false, List.of(), causes);
+                        node.nodeId(),
+                        node.name(),
+                        NodeCondition.FULL,
+                        node.process(),
+                        false,
+                        false,
+                        List.of(),
+                        causes);
     }
 
     private static boolean fillsDisk(Fault rule, int nodeId) {
@@ -338,6 +347,28 @@ public final class Diagnosis {
                         && !group.members().contains(node.nodeId()))
                 .filter(node -> !node.condition().responds() && node.condition() != NodeCondition.UNKNOWN)
                 .map(NodeDiagnosis::name)
+                .toList();
+    }
+
+    /** Returns the node that acts as a group's leader and appends writes, even without a majority, or 0 if none does. */
+    public int actingLeaderId(GroupDiagnosis group) {
+        Map<Integer, NodeReport.Replica> replicas = new LinkedHashMap<>();
+        reports.forEach((id, report) -> replicas.compute(
+                id, (unused, old) -> report.replicas().get(group.group().groupId())));
+        Integer leaderId = Voice.leader(replicas);
+        return leaderId == null ? 0 : leaderId;
+    }
+
+    /** Returns the groups whose majority a client at a node reaches neither directly nor through another node. */
+    List<GroupDiagnosis> groupsBeyondReachOf(int nodeId) {
+        List<Integer> firstHops =
+                network.connectedTo(nodeId, nodeIds(report -> report.condition().responds()));
+        return groups.stream()
+                .filter(group -> !group.isController() && group.hasMajority())
+                .filter(group -> (group.leaderId() == 0 ? group.connected() : List.of(group.leaderId()))
+                        .stream()
+                                .allMatch(
+                                        id -> network.connectedTo(id, firstHops).isEmpty()))
                 .toList();
     }
 

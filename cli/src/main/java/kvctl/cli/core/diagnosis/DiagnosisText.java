@@ -27,6 +27,7 @@ public final class DiagnosisText {
 
     private final Diagnosis diagnosis;
     private final String commandPrefix;
+    private final int clientNodeId;
 
     /**
      * Creates the text of a diagnosis.
@@ -35,6 +36,12 @@ public final class DiagnosisText {
      *     the REPL
      */
     public DiagnosisText(Diagnosis diagnosis, String commandPrefix) {
+        this(diagnosis, commandPrefix, 0);
+    }
+
+    /** Creates the text for a client that {@code client at} has placed at a node, or with 0 for any other client. */
+    public DiagnosisText(Diagnosis diagnosis, String commandPrefix, int clientNodeId) {
+        this.clientNodeId = clientNodeId;
         this.diagnosis = diagnosis;
         this.commandPrefix = commandPrefix.isEmpty() ? "" : commandPrefix + " ";
     }
@@ -77,7 +84,7 @@ public final class DiagnosisText {
 
     /** Says which keys are available and how many more nodes may fail, as {@code status} shows it. */
     public String availability() {
-        return new AvailabilityText(diagnosis, this).describePresent();
+        return new AvailabilityText(diagnosis, this).describePresent() + describeClientReach();
     }
 
     /** Returns a few words for a group's row in a view, such as {@code available} or {@code no leader for 8 s}. */
@@ -89,7 +96,16 @@ public final class DiagnosisText {
 
     /** Says what a fault that has just been injected does to reads and writes. */
     public String effect() {
-        return new AvailabilityText(diagnosis, this).describeEffect();
+        return new AvailabilityText(diagnosis, this).describeEffect() + describeClientReach();
+    }
+
+    private String describeClientReach() {
+        List<GroupDiagnosis> groups = clientNodeId == 0 ? List.of() : diagnosis.groupsBeyondReachOf(clientNodeId);
+        return groups.isEmpty()
+                ? ""
+                : " That is for other clients: this one is at "
+                        + diagnosis.map().nodeName(clientNodeId) + ", and can't reach the majority of "
+                        + groupNames(groups) + ".";
     }
 
     /** Says why groups that are not available accept no writes, as in {@code g2 has no majority: n4 and n5 are down}. */
@@ -103,8 +119,27 @@ public final class DiagnosisText {
             return "The state of " + groupNames(groups) + " is unknown" + describeUncertainty(groups) + ".";
         }
         return broken.isEmpty()
-                ? subject + " not elected a leader yet."
+                ? subject + describeElection(groups)
                 : subject + " no majority" + (isFull ? " with space: " : ": ") + describeMissingMembers(broken) + ".";
+    }
+
+    /** Continues "g1 has" for groups that are about to elect a leader. */
+    public String describeElection(List<GroupDiagnosis> groups) {
+        String acting = describeActingLeaders(groups);
+        return acting.isEmpty() ? " not elected a leader yet." : " not elected a new leader yet." + acting;
+    }
+
+    /** Returns a space and a sentence on the leaders that have not noticed the loss of their majority, if there are any. */
+    String describeActingLeaders(List<GroupDiagnosis> groups) {
+        List<Integer> ids = groups.stream()
+                .map(diagnosis::actingLeaderId)
+                .filter(id -> id != 0)
+                .distinct()
+                .toList();
+        return ids.isEmpty()
+                ? ""
+                : " " + nodeNames(ids, "and") + (ids.size() == 1 ? " still acts" : " still act")
+                        + " as leader, without a majority.";
     }
 
     /** Continues a sentence on groups in the state {@code unknown} with the reason. */
@@ -188,7 +223,15 @@ public final class DiagnosisText {
         return commands.isEmpty()
                 ? null
                 : list(commands, "or") + " restores the majority"
-                        + (resumes ? ", unless the pause hides a fault." : ".");
+                        + (resumes ? ", unless the pause hides a fault." : ".") + describeClientCut(broken);
+    }
+
+    private String describeClientCut(Collection<GroupDiagnosis> groups) {
+        boolean isCut = clientNodeId != 0
+                && groups.stream()
+                        .flatMap(group -> group.members().stream())
+                        .anyMatch(id -> !diagnosis.network().areConnected(clientNodeId, id));
+        return isCut ? " This client may also need 'client anywhere'." : "";
     }
 
     /** Returns a command as the user would type it. */

@@ -16,8 +16,18 @@ import org.jspecify.annotations.Nullable;
  *
  * @param process the state of the node's process, or null if the commands on this machine do not control it
  * @param rejectsClient whether the node has rejected the client's token or certificate
+ * @param hasLostData whether the node cannot start, because its data directory on this machine is missing
  */
-public record NodeContact(NodeReport report, NodeRun.@Nullable State process, boolean rejectsClient) {
+public record NodeContact(
+        NodeReport report, NodeRun.@Nullable State process, boolean rejectsClient, boolean hasLostData) {
+    public NodeContact(NodeReport report, NodeRun.@Nullable State process, boolean rejectsClient) {
+        this(report, process, rejectsClient, false);
+    }
+
+    public NodeContact withLostData(boolean isLost) {
+        return new NodeContact(report, process, rejectsClient, isLost);
+    }
+
     /** Returns the contact with a node whose request has failed. */
     public static NodeContact ofFailure(KvException failure, NodeRun.@Nullable State process) {
         NodeCondition condition;

@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param process the state of the node's process, or null if the commands on this machine do not control it
  * @param rejectsClient whether the node has rejected the client's token or certificate
+ * @param hasLostData whether the node cannot start, because its data directory on this machine is missing
  * @param unreachablePeers the responding nodes to which it is not connected
  * @param causes the injected faults that have cut it off or filled its disk
  */
@@ -20,10 +21,11 @@ public record NodeDiagnosis(
         NodeCondition condition,
         NodeRun.@Nullable State process,
         boolean rejectsClient,
+        boolean hasLostData,
         List<Integer> unreachablePeers,
         List<FaultStatus> causes) {
     NodeDiagnosis withCondition(NodeCondition other) {
-        return new NodeDiagnosis(nodeId, name, other, process, rejectsClient, unreachablePeers, causes);
+        return new NodeDiagnosis(nodeId, name, other, process, rejectsClient, hasLostData, unreachablePeers, causes);
     }
 
     /** Returns whether the node may be running, although the client has no report from it. */
@@ -36,6 +38,6 @@ public record NodeDiagnosis(
         if (condition == NodeCondition.PAUSED) {
             return "resume " + name;
         }
-        return condition == NodeCondition.DOWN && process != null ? "start " + name : null;
+        return condition == NodeCondition.DOWN && process != null && !hasLostData ? "start " + name : null;
     }
 }

@@ -4,6 +4,7 @@ import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -16,6 +17,7 @@ import kvctl.cli.core.shell.Target;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.node.topology.NodeFiles;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
@@ -40,6 +42,10 @@ public final class ClusterPoller implements AutoCloseable {
     private final WebUiBroadcaster viewers = new WebUiBroadcaster();
     private final Map<Integer, NodePoller> nodes = new ConcurrentHashMap<>();
     private final Map<Integer, NodeState> states = new ConcurrentHashMap<>();
+
+    /** The nodes that have been seen in any state other than silent. */
+    private final Set<Integer> seenNodeIds = new HashSet<>();
+
     private final ConcurrentLinkedQueue<NodeEvent> pendingEvents = new ConcurrentLinkedQueue<>();
     private final ArrayDeque<NodeEvent> recentEvents = new ArrayDeque<>();
     private @Nullable MessageLogSummarizer trafficMonitor;
@@ -81,6 +87,7 @@ public final class ClusterPoller implements AutoCloseable {
             // Discard the nodes' cached responses, which would be stale by the time the next subscriber arrives.
             nodes.clear();
             states.clear();
+            seenNodeIds.clear();
             recentEvents.clear();
             trafficMonitor = null;
             return;
@@ -162,12 +169,17 @@ public final class ClusterPoller implements AutoCloseable {
         }
         Map<Integer, ClusterSnapshot.ObservedNode> observed = new HashMap<>();
         nodes.forEach((id, node) -> observed.put(id, node.toObservedNode(states.getOrDefault(id, NodeState.UP))));
+        Set<Integer> nodeIdsWithoutData = new HashSet<>(observed.keySet());
+        nodeIdsWithoutData.removeIf(id -> observed.get(id).isResponsive()
+                || clusterDir() == null
+                || !NodeFiles.hasLostData(clusterDir().dataDir(currentMap.nodeName(id))));
         ClusterSnapshot snapshot = new ClusterSnapshot(
                 connection.target().name(),
                 currentMap,
                 observed,
                 List.copyOf(recentEvents),
-                pollMessageTraffic(currentMap));
+                pollMessageTraffic(currentMap),
+                nodeIdsWithoutData);
         if (listener != null) {
             listener.accept(snapshot);
         }
@@ -190,12 +202,16 @@ public final class ClusterPoller implements AutoCloseable {
     /** Records the node's state and emits an event if it changed, because a node cannot report its own failure. */
     private void updateNodeState(ShardMap.Node member) {
         NodePoller node = nodes.get(member.nodeId());
-        if (node.lastResult() == null && node.msSinceLastResponse() < NodePoller.UNRESPONSIVE_AFTER_MS) {
+        if (node.lastResult() == null && node.silentMs() < NodePoller.UNRESPONSIVE_AFTER_MS) {
             return; // The first poll of this node is still in flight.
         }
         NodeState state = determineNodeState(member, node);
         NodeState previous = states.put(member.nodeId(), state);
-        if (previous != null && previous != state) {
+        // The first response may be late only because this process is still starting.
+        boolean isFirstResponse = state != NodeState.SILENT
+                && seenNodeIds.add(member.nodeId())
+                && (state == NodeState.UP || state == NodeState.OLDER);
+        if (previous != null && previous != state && !isFirstResponse) {
             // Use the time of the command (such as kill) that changed the node's state, so that the event sorts before
             // its effects.
             long atMs = stateChangeTimeMs(member, state).orElseGet(System::currentTimeMillis);
@@ -219,9 +235,7 @@ public final class ClusterPoller implements AutoCloseable {
      */
     private NodeState determineNodeState(ShardMap.Node member, NodePoller node) {
         NodePollResult result = node.lastResult();
-        if (result != null
-                && result.diagnostics() != null
-                && node.msSinceLastResponse() < NodePoller.UNRESPONSIVE_AFTER_MS) {
+        if (result != null && result.diagnostics() != null && node.silentMs() < NodePoller.UNRESPONSIVE_AFTER_MS) {
             return result.isOlderRelease() ? NodeState.OLDER : NodeState.UP;
         }
         ClusterDir dir = clusterDir();

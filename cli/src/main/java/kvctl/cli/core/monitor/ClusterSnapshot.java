@@ -3,6 +3,7 @@ package kvctl.cli.core.monitor;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.NodeContact;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
@@ -24,13 +25,15 @@ import org.jspecify.annotations.Nullable;
  * @param recentEvents the recent events of all nodes, in the order in which they were received
  * @param traffic the message traffic; null unless the cluster runs a user's external program on this machine and a web
  *     UI is open
+ * @param nodeIdsWithoutData the nodes whose data directory on this machine is missing
  */
 public record ClusterSnapshot(
         String cluster,
         ShardMap map,
         Map<Integer, ObservedNode> nodes,
         List<NodeEvent> recentEvents,
-        @Nullable MessageTrafficSummary traffic) {
+        @Nullable MessageTrafficSummary traffic,
+        Set<Integer> nodeIdsWithoutData) {
     private static final ObservedNode NOT_YET_POLLED = new ObservedNode(NodeState.UP, null, List.of());
 
     /**
@@ -83,7 +86,7 @@ public record ClusterSnapshot(
 
     public ClusterSnapshot(
             String cluster, ShardMap map, Map<Integer, ObservedNode> nodes, List<NodeEvent> recentEvents) {
-        this(cluster, map, nodes, recentEvents, null);
+        this(cluster, map, nodes, recentEvents, null, Set.of());
     }
 
     public ObservedNode node(int nodeId) {
@@ -106,8 +109,9 @@ public record ClusterSnapshot(
     public Diagnosis diagnose() {
         Map<Integer, NodeContact> contacts = new LinkedHashMap<>();
         map.nodes()
-                .forEach(member ->
-                        contacts.put(member.nodeId(), node(member.nodeId()).toContact()));
+                .forEach(member -> contacts.put(
+                        member.nodeId(),
+                        node(member.nodeId()).toContact().withLostData(nodeIdsWithoutData.contains(member.nodeId()))));
         return Diagnosis.of(map, contacts, activeFaults());
     }
 

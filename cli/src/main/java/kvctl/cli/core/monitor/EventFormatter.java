@@ -4,6 +4,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
+import kvctl.node.health.GroupEventFormatter;
 import kvctl.node.health.NodeCondition;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.ShardMap;
@@ -22,6 +23,11 @@ public final class EventFormatter {
             "refuses",
             "leads",
             "follows",
+            "compacts",
+            "receives",
+            "installs",
+            "becomes",
+            "freezes",
             "shards");
 
     public static final Comparator<NodeEvent> CHRONOLOGICAL_ORDER = Comparator.<NodeEvent>comparingLong(
@@ -63,20 +69,10 @@ public final class EventFormatter {
         return switch (event.kind()) {
             case "fault" -> "fault " + formatFault(event);
             case "healed" -> "healed " + formatFault(event);
-            case "silence" -> "got no heartbeat for " + event.value() + " ms";
-            case "stands" -> "starts an election in term " + event.term();
-            case "votes" -> "votes for " + peer;
-            case "refuses" -> "refuses to vote for " + peer;
-            case "leads" -> event.term() == 0 ? "leads" : "is leader in term " + event.term();
-            case "follows" -> "follows " + peer;
-            case "hands-over" -> "hands leadership to " + peer;
-            case "shards" -> "took over " + (event.value() == 1 ? "shard " : "shards ") + event.text();
-            case "steps-down" -> "steps down: " + formatStepDownReason(event.text());
             case "remark" -> event.text();
             case "state" ->
                 formatStateChange(Objects.requireNonNullElse(NodeState.fromText(event.text()), NodeState.DOWN));
-            // The event kind is unknown, so it comes from a newer release.
-            default -> (event.kind() + " " + event.text()).strip();
+            default -> GroupEventFormatter.format(event, peer);
         };
     }
 
@@ -96,14 +92,5 @@ public final class EventFormatter {
                 .replaceFirst(" --seed \\d+", "")
                 .strip();
         return description.isEmpty() ? id : id + ": " + description;
-    }
-
-    private static String formatStepDownReason(String reason) {
-        return switch (reason) {
-            case "newer-term" -> "there is a newer term";
-            case "no-majority" -> "it can't reach a majority";
-            case "removed" -> "it was removed from the group";
-            default -> reason;
-        };
     }
 }

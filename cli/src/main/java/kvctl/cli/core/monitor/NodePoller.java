@@ -50,7 +50,10 @@ final class NodePoller {
     private volatile List<ShardLoad> shards = List.of();
     private volatile List<MigrationStatus> migrations = List.of();
     private volatile List<EntryText> entries = List.of();
-    private volatile long lastResponseMs = nowMs();
+
+    /** The time of the first request since the last response, or null if there has been none. */
+    private volatile @Nullable Long waitingSinceMs;
+
     private volatile long lastEventNumber;
     private volatile boolean faultsChanged = true;
     private volatile ReplicaActivity activity = ReplicaActivity.NONE;
@@ -86,6 +89,9 @@ final class NodePoller {
             Consumer<List<NodeSight.Event>> eventConsumer) {
         if (!pollInFlight.compareAndSet(false, true)) {
             return;
+        }
+        if (waitingSinceMs == null) {
+            waitingSinceMs = nowMs();
         }
         boolean isOlderRelease =
                 lastResult != null && lastResult.isOlderRelease() && nowMs() - olderSinceMs < OLDER_NODE_RECHECK_MS;
@@ -143,8 +149,8 @@ final class NodePoller {
         if (result == null) {
             return;
         }
-        boolean wasAway = lastResult != null
-                && (lastResult.diagnostics() == null || msSinceLastResponse() >= UNRESPONSIVE_AFTER_MS);
+        boolean wasAway =
+                lastResult != null && (lastResult.diagnostics() == null || silentMs() >= UNRESPONSIVE_AFTER_MS);
         if (wasAway && result.diagnostics() != null) {
             reconnectingSinceMs = result.diagnostics().nowMs();
         }
@@ -156,7 +162,7 @@ final class NodePoller {
         }
         diagnostics = result.diagnostics();
         activity = activity.after(result.diagnostics());
-        lastResponseMs = nowMs();
+        waitingSinceMs = null;
         List<NodeSight.Event> events = result.diagnostics().events();
         if (!events.isEmpty()) {
             lastEventNumber = events.get(events.size() - 1).number();
@@ -174,9 +180,10 @@ final class NodePoller {
         return lastResult;
     }
 
-    /** Returns the time in milliseconds since the node last responded. */
-    long msSinceLastResponse() {
-        return nowMs() - lastResponseMs;
+    /** Returns how long the node has left requests unanswered. A pause of the polling thread is not its silence. */
+    long silentMs() {
+        Long sinceMs = waitingSinceMs;
+        return sinceMs == null ? 0 : nowMs() - sinceMs;
     }
 
     ClusterSnapshot.ObservedNode toObservedNode(NodeState state) {

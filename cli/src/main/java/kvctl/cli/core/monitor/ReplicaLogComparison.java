@@ -13,11 +13,13 @@ import org.jspecify.annotations.Nullable;
  * Terms are enough for this because of the Log Matching Property: two logs that contain an entry with the same index
  * and term are identical up to that entry (Raft paper §5.3).
  *
+ * <p>Only a reported commit index counts as evidence. The rest of a leader's log proves nothing, because that leader may
+ * have been deposed, or may be before it commits (Figure 8). A commit is final, so the reports may have any age.
+ *
  * @param leader the replica with the highest term among those that claim to be leader; null if there is none
- * @param mostCommitted the replica with the highest commit index; null if no replica has reported its state
+ * @param reports the states of all replicas, including the last known ones of those that no longer respond
  */
-public record ReplicaLogComparison(
-        @Nullable Replica leader, @Nullable Replica mostCommitted) {
+public record ReplicaLogComparison(@Nullable Replica leader, List<Replica> reports) {
     /**
      * Compares the logs of a group's replicas.
      *
@@ -28,66 +30,57 @@ public record ReplicaLogComparison(
                 .filter(replica -> replica.is(Role.LEADER))
                 .max(Comparator.comparingLong(Replica::term))
                 .orElse(null);
-        Replica mostCommitted = Stream.concat(replicas.stream(), unresponsive.stream())
-                .max(Comparator.comparingLong(Replica::commitIndex))
-                .orElse(null);
-        return new ReplicaLogComparison(leader, mostCommitted);
+        return new ReplicaLogComparison(
+                leader, Stream.concat(replicas.stream(), unresponsive.stream()).toList());
     }
 
     /** Returns the highest commit index that any replica of the group has reported. */
     public long commitIndex() {
-        return mostCommitted == null ? 0 : mostCommitted.commitIndex();
+        return reports.stream().mapToLong(Replica::commitIndex).max().orElse(0);
     }
 
-    /**
-     * Returns the index of the last committed entry in the replica's log, even if the replica does not know yet that it
-     * is committed.
-     */
+    public long highestTerm() {
+        return reports.stream().mapToLong(Replica::term).max().orElse(0);
+    }
+
+    /** Returns the index of the last entry in the replica's log that it or another replica knows to be committed. */
     public long lastCommittedIndex(Replica replica) {
-        return Math.min(commitIndex(), lastMatchingIndex(replica, mostCommitted));
+        long last = Math.min(replica.commitIndex(), replica.lastIndex());
+        for (Replica other : reports) {
+            last = Math.max(last, Math.min(other.commitIndex(), lastMatchingIndex(replica, other)));
+        }
+        return last;
     }
 
-    /**
-     * Returns the index of the first entry in the replica's log that will be overwritten, or 0 if no conflict is known.
-     */
+    /** Returns the first index at which another entry than the replica's is known to be committed, or 0 if there is none. */
     public long firstOverwrittenIndex(Replica replica) {
-        long committedConflict = firstConflictIndex(replica, mostCommitted, commitIndex());
-        return committedConflict == 0 && leader != null
-                ? firstConflictIndex(replica, leader, leader.lastIndex())
-                : committedConflict;
-    }
-
-    /**
-     * Returns the first index at which the two logs conflict, or 0 if they have no conflict up to index {@code last}.
-     */
-    private static long firstConflictIndex(Replica replica, Replica other, long last) {
-        long lastMatch = lastMatchingIndex(replica, other);
-        return lastMatch < Math.min(replica.lastIndex(), last) ? lastMatch + 1 : 0;
-    }
-
-    /**
-     * Returns the last index up to which two logs are identical. Entries that are too old for their term to be reported
-     * are treated as matching, because they were committed long ago.
-     */
-    private static long lastMatchingIndex(Replica one, Replica other) {
-        long index = Math.min(one.lastIndex(), other.lastIndex());
-        while (index > 0) {
-            long term = one.termAt(index);
-            long otherTerm = other.termAt(index);
-            if (term == otherTerm || term == 0 || otherTerm == 0) {
-                return index;
+        long first = Long.MAX_VALUE;
+        for (Replica other : reports) {
+            for (long index : findTermStarts(replica, other)) {
+                long term = replica.termAt(index);
+                long otherTerm = other.termAt(index);
+                if (index <= other.commitIndex() && term != 0 && otherTerm != 0 && term != otherTerm) {
+                    first = Math.min(first, index);
+                }
             }
-            index = termStartIndex(term > otherTerm ? one.stretches() : other.stretches(), index) - 1;
         }
-        return 0;
+        return first == Long.MAX_VALUE ? 0 : first;
     }
 
-    /** Returns the first index of the run of same-term entries that contains the given index. */
-    private static long termStartIndex(List<Stretch> termRuns, long index) {
-        long start = 0;
-        for (Stretch run : termRuns) {
-            start = run.firstIndex() <= index ? run.firstIndex() : start;
-        }
-        return start;
+    /** Returns the last index at which both logs report the same term, or 0. The term of a compacted entry is unknown. */
+    private static long lastMatchingIndex(Replica one, Replica other) {
+        long end = Math.min(one.lastIndex(), other.lastIndex());
+        return Stream.concat(Stream.of(end), findTermStarts(one, other).stream().map(start -> start - 1))
+                .filter(index -> one.termAt(index) != 0 && one.termAt(index) == other.termAt(index))
+                .mapToLong(Long::longValue)
+                .max()
+                .orElse(0);
+    }
+
+    /** Returns the indexes at which either log begins a term, which are the only ones at which they can diverge. */
+    private static List<Long> findTermStarts(Replica one, Replica other) {
+        return Stream.concat(one.stretches().stream(), other.stretches().stream())
+                .map(Stretch::firstIndex)
+                .toList();
     }
 }

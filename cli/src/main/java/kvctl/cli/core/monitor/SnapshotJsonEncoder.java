@@ -237,7 +237,7 @@ public final class SnapshotJsonEncoder {
      *     nothing is written
      */
     private static void writeReplica(JsonWriter json, NodeSight.Replica replica, @Nullable ReplicaLogComparison logs) {
-        if (logs == null || logs.mostCommitted() == null) {
+        if (logs == null || logs.reports().isEmpty()) {
             return;
         }
         json.beginContainer('{')

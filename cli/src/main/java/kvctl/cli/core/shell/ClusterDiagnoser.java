@@ -16,6 +16,7 @@ import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.view.ClusterView;
 import kvctl.node.health.NodeCondition;
 import kvctl.node.health.NodeReport;
+import kvctl.node.topology.NodeFiles;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Vitals;
@@ -36,6 +37,11 @@ public record ClusterDiagnoser(@Nullable Processes processes) {
 
         default boolean isPaused(String node) {
             return stateOf(node) == NodeRun.State.PAUSED;
+        }
+
+        /** Returns whether a node cannot start, because its data directory is missing. */
+        default boolean hasLostData(String node) {
+            return false;
         }
 
         List<String> nodeNames();
@@ -60,6 +66,11 @@ public record ClusterDiagnoser(@Nullable Processes processes) {
             return dir.exists()
                     ? dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList()
                     : List.of();
+        }
+
+        @Override
+        public boolean hasLostData(String node) {
+            return NodeFiles.hasLostData(dir.dataDir(node));
         }
 
         private Optional<NodeRun> readRun(String node) {
@@ -110,7 +121,10 @@ public record ClusterDiagnoser(@Nullable Processes processes) {
         for (ShardMap.Node node : known.nodes()) {
             NodeRun.State state = processes.stateOf(node.name());
             NodeCondition condition = state == NodeRun.State.PAUSED ? NodeCondition.PAUSED : NodeCondition.DOWN;
-            contacts.put(node.nodeId(), new NodeContact(NodeReport.ofUnresponsive(condition), state, false));
+            contacts.put(
+                    node.nodeId(),
+                    new NodeContact(NodeReport.ofUnresponsive(condition), state, false)
+                            .withLostData(processes.hasLostData(node.name())));
         }
         return CompletableFuture.completedFuture(Diagnosis.of(known, contacts, List.of()));
     }
@@ -161,7 +175,11 @@ public record ClusterDiagnoser(@Nullable Processes processes) {
                 NodeReport report = NodeReport.of(node.status()).with(links, migrations.getOrDefault(id, List.of()));
                 contacts.put(id, new NodeContact(report, processState(node), false));
             } else {
-                contacts.put(id, NodeContact.ofFailure(node.problem(), processState(node)));
+                contacts.put(
+                        id,
+                        NodeContact.ofFailure(node.problem(), processState(node))
+                                .withLostData(processes != null
+                                        && processes.hasLostData(node.info().name())));
             }
         }
         return Diagnosis.of(view.map(), contacts, view.activeFaults());

@@ -208,7 +208,7 @@ final class FailureExplanation {
                     + text.describeMissingMembers(broken) + ".";
         }
         if (!electing.isEmpty()) {
-            return describeGroups(electing, "has", "have") + " not elected a leader yet.";
+            return describeGroups(electing, "has", "have") + text.describeElection(electing);
         }
         if (request.key() == null || isOverload()) {
             return null;

@@ -352,7 +352,8 @@ public final class Shell implements AutoCloseable {
 
     /** Returns the text of a diagnosis, with commands as the user would type them here. */
     public DiagnosisText describe(Diagnosis diagnosis) {
-        return new DiagnosisText(diagnosis, isRepl ? "" : settings.commandPrefix());
+        return new DiagnosisText(
+                diagnosis, isRepl ? "" : settings.commandPrefix(), selection().colocatedNodeId());
     }
 
     /**

@@ -13,6 +13,11 @@ import org.jspecify.annotations.Nullable;
  * corrections for typos.
  */
 public final class CliText {
+    /** The paragraph that ends the help of the commands with which a teacher makes logs diverge. */
+    public static final String DIVERGENT_LOGS_RECIPE =
+            "%n%nTo make logs diverge, stop the timers with 'slow 1000', isolate the leader, and put a key."
+                    + " Then let another node 'campaign', and compare the logs with 'log'.";
+
     private static final int MAX_LISTED_NODES = 10;
 
     private CliText() {}

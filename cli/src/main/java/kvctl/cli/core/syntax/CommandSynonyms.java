@@ -139,7 +139,6 @@ public final class CommandSynonyms {
             import -f|--file = import
             backup save|create * = backup $1
             backup -f|--file|--out = backup
-            snapshot ? to save the keys in a file: kvctl backup FILE; to save a local cluster: kvctl checkpoint save NAME
             checkpoints . = checkpoint list
             checkpoint ls = checkpoint list
             checkpoint create|new = checkpoint save

@@ -130,6 +130,7 @@ public final class CommandTable {
             disk          breaks   fault           command.fault.DiskFaultCommand*           page
             clock         breaks   fault           command.fault.ClockFaultCommand*          page
             campaign      changes  reconfiguration command.shard.ForceElectionCommand*       page
+            snapshot      changes  repeatable      command.shard.CompactLogCommand*          page
             client        writes   quick           command.data.ClientPlacementCommand
             faults        reads    read            command.fault.ListFaultsCommand
             heal          changes  fault           command.fault.HealFaultsCommand           page

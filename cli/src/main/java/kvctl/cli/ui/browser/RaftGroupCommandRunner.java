@@ -15,8 +15,8 @@ import kvctl.text.Bytes;
  * Runs the commands for the keys, the leader and the messages of a {@link SimulatedRaftGroup}. Timeouts are in UI time.
  */
 final class RaftGroupCommandRunner extends SimulatedCommandRunner {
-    private static final List<String> COMMANDS =
-            List.of("put", "append", "delete", "get", "campaign", "transfer", "log", "clog", "drop-message");
+    private static final List<String> COMMANDS = List.of(
+            "put", "append", "delete", "get", "campaign", "transfer", "log", "snapshot", "clog", "drop-message");
     private static final List<String> OPTIONS = List.of("--timeout", "--ack", "--read", "--from", "--request-id");
 
     private final SimulatedRaftGroup group;
@@ -46,6 +46,11 @@ final class RaftGroupCommandRunner extends SimulatedCommandRunner {
                 transferLeadership(
                         parseNodeId(args.operands(2, 2, "a group and a node").get(1)), timeoutMs);
             case "campaign" -> startElections(args.operands(2, Integer.MAX_VALUE, "a group and a node"));
+            case "snapshot" -> {
+                args.operand("a group");
+                group.compactLogs();
+                yield () -> SUCCESS;
+            }
             case "clog" -> {
                 injectLinkFault(args, Fault.Clog::new);
                 yield () -> SUCCESS;
@@ -85,6 +90,7 @@ final class RaftGroupCommandRunner extends SimulatedCommandRunner {
     private PendingCommand transferLeadership(int nodeId, long timeoutMs) {
         int leaderId = group.cluster().leader();
         if (leaderId != 0) {
+            group.eventLog(leaderId).onTransferStarted(GROUP_ID, "a command requested it");
             group.cluster().transferLeadership(leaderId, nodeId);
         }
         return completeWhen(

@@ -6,8 +6,10 @@ import static kvctl.cli.ui.browser.SimulatedCommandRunner.errorResult;
 import static kvctl.cli.ui.browser.SimulatedRaftGroup.GROUP_ID;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import kvctl.cli.ui.browser.SimulatedCommandRunner.PendingCommand;
@@ -27,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * A key-value client for a {@link SimulatedRaftGroup}. Each log entry that it writes holds a unique number, by which
  * the simulator's invariant checks identify the entry, followed by the same {@link WriteCommand} that real nodes use.
  * There are no client sessions, so a write with an unknown outcome is retried only by a command that repeats its request
- * id. A replica finds the ids that it has applied in its log, which is never compacted.
+ * id. A replica finds the ids that it has applied in its log, and in the compacted entries that this class keeps.
  */
 final class SimulatedGroupClient {
     /** The random part of the request ids that this client chooses. */
@@ -35,6 +37,9 @@ final class SimulatedGroupClient {
 
     private final SimulatedRaftGroup group;
     private long writeCount;
+
+    /** The committed entries from index 1 on, which stand for the data in a snapshot. */
+    private final List<Entry> compacted = new ArrayList<>();
 
     /** The writes whose request id a command has given, by that id. */
     private final Map<Request.Tag, byte[]> writesByRequestId = new HashMap<>();
@@ -55,6 +60,24 @@ final class SimulatedGroupClient {
         return describeLogEntry(entry) + (isSkipped ? LogCommandFormatter.DUPLICATE_SUFFIX : "");
     }
 
+    /** Keeps the entries that a node has applied, before it compacts its log or sends a snapshot. */
+    void retainAppliedEntries(SimNode node) {
+        long applied = node.status(GROUP_ID).lastApplied();
+        for (Entry entry : historyOf(node)) {
+            if (entry.index() == compacted.size() + 1 && entry.index() <= applied) {
+                compacted.add(entry);
+            }
+        }
+    }
+
+    /** Returns a node's entries from index 1 on, including the compacted ones. */
+    List<Entry> historyOf(SimNode node) {
+        List<Entry> entries =
+                new ArrayList<>(compacted.subList(0, (int) node.status(GROUP_ID).firstLogIndex() - 1));
+        entries.addAll(node.replicas().logTail(GROUP_ID, Integer.MAX_VALUE));
+        return entries;
+    }
+
     /** Returns whether an earlier entry of the node's log has the same request id. */
     private boolean isDuplicate(SimNode node, Entry entry) {
         Request.Tag id =
@@ -62,7 +85,7 @@ final class SimulatedGroupClient {
         // The log is searched only for ids that a command has given, because this client never repeats one by itself.
         return id != null
                 && writesByRequestId.containsKey(id)
-                && node.replicas().logTail(GROUP_ID, Integer.MAX_VALUE).stream()
+                && historyOf(node).stream()
                         .filter(each -> each.index() < entry.index() && each.kind() == Entry.EntryKind.COMMAND)
                         .anyMatch(each -> decodeWrite(each).tag().equals(id));
     }
@@ -143,7 +166,7 @@ final class SimulatedGroupClient {
         }
         String value = null;
         long applied = node.status(GROUP_ID).lastApplied();
-        for (Entry entry : node.replicas().logTail(GROUP_ID, Integer.MAX_VALUE)) {
+        for (Entry entry : historyOf(node)) {
             Request.Write write =
                     entry.kind() == Entry.EntryKind.COMMAND && entry.index() <= applied ? decodeWrite(entry) : null;
             if (write != null && Arrays.equals(write.key(), Bytes.fromText(key)) && !isDuplicate(node, entry)) {

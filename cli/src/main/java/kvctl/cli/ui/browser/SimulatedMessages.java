@@ -179,8 +179,18 @@ final class SimulatedMessages {
             return List.of("TimeoutNow");
         } else if (message instanceof Message.ReadIndexReply reply) {
             return List.of("ReadIndex reply", "readIndex", reply.readIndex());
+        } else if (message instanceof Message.InstallSnapshot chunk) {
+            return List.of(
+                    "InstallSnapshot",
+                    "leaderId",
+                    "n" + chunk.leaderId(),
+                    "lastIncludedIndex",
+                    chunk.lastIncludedIndex(),
+                    "lastIncludedTerm",
+                    chunk.lastIncludedTerm());
+        } else if (message instanceof Message.InstallSnapshotReply) {
+            return List.of("InstallSnapshot reply");
         }
-        // The simulation never compacts a log, so it sends no snapshots.
         return List.of("ReadIndex");
     }
 

@@ -54,6 +54,9 @@ final class SimulatedRaftGroup extends SimulatedCluster {
         NodeTracker(SimNode node) {
             this.node = node;
             node.setMessageObserver((groupId, to, message) -> {
+                if (message instanceof Message.InstallSnapshot) {
+                    client.retainAppliedEntries(node);
+                }
                 eventLog(node.nodeId()).send(groupId, to, message);
                 interceptIfDelayed(node.nodeId(), to, message);
             });
@@ -63,7 +66,7 @@ final class SimulatedRaftGroup extends SimulatedCluster {
             RaftStatus before = status;
             status = node.isUp() ? node.status(GROUP_ID) : null;
             if (before != null && status != null) {
-                eventLog(node.nodeId()).recordElectionEvents(before, status, node.nowMs());
+                eventLog(node.nodeId()).recordChanges(before, status, node.nowMs());
             }
         }
 
@@ -93,7 +96,7 @@ final class SimulatedRaftGroup extends SimulatedCluster {
         map = new ShardMap(
                 1, 1, "", new int[] {GROUP_ID}, new int[1], List.of(group), mapNodes, ShardMap.Steering.FREE);
         RaftConfig defaults = new RaftConfig(1, nodeIds());
-        // Disable log compaction, because the client reads values directly from the log.
+        // Logs are compacted only on request, because the client must keep the entries from which it reads values.
         RaftConfig.Limits noCompaction = defaults.limits().withSnapshotThresholds(Integer.MAX_VALUE, 1L << 40, 0);
         cluster = new SimCluster(
                 simulation(),
@@ -108,7 +111,19 @@ final class SimulatedRaftGroup extends SimulatedCluster {
         messages = new SimulatedMessages(cluster);
         cluster.nodes().forEach(node -> nodes.put(node.nodeId(), new NodeTracker(node)));
         simulation().setAfterEventHook(() -> nodes.values().forEach(NodeTracker::recordStatusChange));
-        cluster.startAll();
+        nodeIds().forEach(this::startNode);
+    }
+
+    /** Makes the running nodes discard their applied entries. */
+    void compactLogs() {
+        for (SimNode node : cluster.nodes()) {
+            if (node.isUpAndNotPaused()) {
+                node.submitClientRequest(raft -> {
+                    client.retainAppliedEntries(node);
+                    raft.compactLog(GROUP_ID);
+                });
+            }
+        }
     }
 
     SimCluster cluster() {
@@ -140,6 +155,7 @@ final class SimulatedRaftGroup extends SimulatedCluster {
     @Override
     void startNode(int nodeId) {
         cluster.start(nodeId);
+        cluster.node(nodeId).replicas().setObserver(eventLog(nodeId));
     }
 
     @Override

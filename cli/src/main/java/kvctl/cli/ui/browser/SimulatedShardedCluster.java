@@ -15,6 +15,7 @@ import kvctl.client.AdminClient;
 import kvctl.client.KvClient;
 import kvctl.node.core.NodeCore;
 import kvctl.node.health.NodeReport;
+import kvctl.node.loop.MigrationEventRecorder;
 import kvctl.node.sim.SimKvCluster;
 import kvctl.node.sim.SimServer;
 import kvctl.node.topology.Topology;
@@ -46,6 +47,8 @@ final class SimulatedShardedCluster extends SimulatedCluster {
     private final AdminClient monitor;
     private final Map<Integer, NodeTracker> nodes = new TreeMap<>();
 
+    private final Map<Integer, MigrationEventRecorder> migrationEvents = new HashMap<>();
+
     /** Polls one node, as the server of the web UI does, and keeps its latest responses. */
     private final class NodeTracker {
         final SimServer server;
@@ -69,9 +72,10 @@ final class SimulatedShardedCluster extends SimulatedCluster {
                 RaftStatus current = server.core().raftStatus(groupId);
                 RaftStatus before = statuses.put(groupId, current);
                 if (before != null) {
-                    eventLog(id).recordElectionEvents(before, current, server.nowMs());
+                    eventLog(id).recordChanges(before, current, server.nowMs());
                 }
             }
+            migrationEvents.get(id).poll();
             if ((tickCount() + id) % POLL_INTERVAL_TICKS != 0) {
                 return;
             }
@@ -184,7 +188,9 @@ final class SimulatedShardedCluster extends SimulatedCluster {
     @Override
     void startNode(int nodeId) {
         cluster.startNode(nodeId);
-        cluster.server(nodeId).core().setMessageObserver(eventLog(nodeId));
+        cluster.server(nodeId).core().setObserver(eventLog(nodeId));
+        migrationEvents.put(
+                nodeId, new MigrationEventRecorder(cluster.server(nodeId).core(), eventLog(nodeId)));
     }
 
     @Override

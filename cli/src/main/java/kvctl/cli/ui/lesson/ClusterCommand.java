@@ -23,7 +23,7 @@ public final class ClusterCommand {
     private static final Set<String> OTHER_COMMANDS =
             words("ttl persist scan keys send watch status log timeline shards locate query migrations faults wait"
                     + " bench partition isolate cut delay drop clog duplicate reorder throttle disk clock campaign heal"
-                    + " slow replica rebalance transfer join leave move migrate");
+                    + " slow snapshot replica rebalance transfer join leave move migrate");
 
     private static final Set<String> SUBCOMMANDS = Set.of(
             "check start",

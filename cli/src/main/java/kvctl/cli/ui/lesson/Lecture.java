@@ -12,8 +12,6 @@ import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
-import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.process.LocalNodes;
 import kvctl.node.topology.Topology;
 import kvctl.platform.OperatingSystem;
@@ -23,8 +21,8 @@ import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The lessons that the user has selected by name, and the cluster on which they run. A whole lecture or a file gets a
- * temporary cluster if the current one cannot show it. Closing this object removes that cluster.
+ * The lessons that the user has selected by name, and the cluster on which they run. They get a
+ * temporary cluster if the current one cannot show them. Closing this object removes that cluster.
  */
 public final class Lecture implements AutoCloseable {
     /** The names of the built-in lectures. */
@@ -64,34 +62,21 @@ public final class Lecture implements AutoCloseable {
         } else {
             Lesson lesson = findBuiltInLesson(shell, name);
             source = () -> List.of(lesson);
-            if (!LessonVariables.needsFiveNodes(lesson)) {
+            if (!Lesson.loadStandardLessons().contains(lesson)) {
                 return new Lecture(shell, source, null);
             }
         }
         List<Lesson> lessons = source.get();
-        if (fitsCurrentCluster(shell, lessons)) {
+        boolean isBuiltInLesson = builtInNames().contains(name);
+        if (fitsCurrentCluster(shell, lessons, isBuiltInLesson)) {
             return new Lecture(shell, source, null);
         }
-        return withTemporaryCluster(shell, source, lessons.stream().anyMatch(ShardingVariables::needsSeveralGroups));
-    }
-
-    /**
-     * Selects lessons as {@link #open} does. In addition, a single built-in lesson gets the temporary cluster of its
-     * lecture if the user has named no cluster and none is running.
-     */
-    public static Lecture openForWebUi(Shell shell, CommandRunner commands, String name) {
-        for (Lesson lesson : Lesson.loadStandardLessons()) {
-            if (lesson.name().equals(name) && shell.settings().cluster() == null && !isAnyClusterRunning(shell)) {
-                boolean isSharded = lesson.lecture().equalsIgnoreCase("sharding");
-                return withTemporaryCluster(shell, () -> List.of(lesson), isSharded);
-            }
-        }
-        return open(shell, commands, name);
-    }
-
-    private static boolean isAnyClusterRunning(Shell shell) {
-        return ClusterDir.all(KvctlHome.locate(shell.console().env())).stream()
-                .anyMatch(dir -> dir.exists() && dir.running());
+        return withTemporaryCluster(
+                shell,
+                source,
+                isBuiltInLesson
+                        ? lessons.get(0).lecture().equalsIgnoreCase("sharding")
+                        : lessons.stream().anyMatch(ShardingVariables::needsSeveralGroups));
     }
 
     private static Lecture withTemporaryCluster(Shell shell, Supplier<List<Lesson>> source, boolean isSharded) {
@@ -114,34 +99,31 @@ public final class Lecture implements AutoCloseable {
     }
 
     private static Lesson findBuiltInLesson(Shell shell, String name) {
-        List<Lesson> lessons = builtInLessons(shell);
-        if (builtInNames().contains(name)
-                && lessons.stream().noneMatch(lesson -> lesson.name().equals(name))) {
-            boolean isProgramCluster = shell.targetsExternalProgram();
+        boolean needsProgram = Lesson.loadExternalProgramLessons().stream()
+                .anyMatch(lesson -> lesson.name().equals(name));
+        if (needsProgram && !shell.targetsExternalProgram()) {
             throw new UserException(
                     ExitCode.CONFLICT,
-                    "The lesson '" + name + "' needs "
-                            + (isProgramCluster ? "kvctl's own nodes" : "a program with a mistake") + ".",
-                    "kvctl cluster up "
-                            + (isProgramCluster
-                                    ? "--name demo"
-                                    : "--program '" + (OperatingSystem.IS_WINDOWS ? "python " : "")
-                                            + "examples/programs/mistakes.py 3 {data}'"));
+                    "The lesson '" + name + "' needs a program with a mistake.",
+                    "kvctl cluster up --program '" + (OperatingSystem.IS_WINDOWS ? "python " : "")
+                            + "examples/programs/mistakes.py 3 {data}'");
         }
-        return Lesson.findByName(lessons, name);
+        return Lesson.findByName(
+                builtInNames().contains(name) && !needsProgram ? Lesson.loadStandardLessons() : builtInLessons(shell),
+                name);
     }
 
     /**
      * A cluster that the user has named is used even if it is unreachable or unsuitable, so that the reason is
-     * reported. The exception is a lesson for five nodes, because the lecture on Raft must run with any named cluster.
+     * reported. The exceptions are a single built-in lesson and one for five nodes, which must start on any cluster.
      */
-    private static boolean fitsCurrentCluster(Shell shell, List<Lesson> lessons) {
+    private static boolean fitsCurrentCluster(Shell shell, List<Lesson> lessons, boolean isBuiltInLesson) {
         boolean isNamed = shell.settings().cluster() != null;
         try {
             ShardMap map = shell.connection().fetchShardMapOrCached();
-            return (isNamed || !map.isOfPrograms())
+            return (isNamed && !isBuiltInLesson || !map.isOfPrograms())
                     && lessons.stream()
-                            .filter(lesson -> !isNamed || LessonVariables.needsFiveNodes(lesson))
+                            .filter(lesson -> !isNamed || isBuiltInLesson || LessonVariables.needsFiveNodes(lesson))
                             .allMatch(lesson -> LessonVariables.canBind(lesson, map));
         } catch (KvException | UserException e) {
             return isNamed;

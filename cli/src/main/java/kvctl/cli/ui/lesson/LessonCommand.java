@@ -26,7 +26,7 @@ import picocli.CommandLine.Parameters;
         header = "Learn Raft and sharding: guess what happens next, then watch it.",
         description = "%nA lesson takes a few minutes. It breaks the cluster on purpose and repairs it"
                 + " afterwards, even after Ctrl-C. It deletes the keys that it writes, and leaves"
-                + " existing keys unchanged. Without a name, the lessons are listed by lecture. A lecture or a file gets a temporary cluster if no suitable one is running. Exits with 10 if the cluster did"
+                + " existing keys unchanged. Without a name, the lessons are listed by lecture. A lesson, a lecture or a file gets a temporary cluster if no suitable one is running. Exits with 10 if the cluster did"
                 + " not behave as the lesson expects; a script continues with its next line. The web UI"
                 + " ('kvctl ui') has the same lessons. The lesson 'mistake' is for a cluster that runs"
                 + " examples/programs/mistakes.py.",

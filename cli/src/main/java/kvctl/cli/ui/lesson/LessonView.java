@@ -127,6 +127,9 @@ public interface LessonView {
      */
     default void showWaitingFor(@Nullable String condition) {}
 
+    /** Says what the lesson is doing if that may take seconds, in a view that would otherwise show no progress. */
+    default void announceWait(String activity) {}
+
     /** Freezes the visualization until the next command, so that a transient state can be discussed. */
     default void freezeVisualization() {}
 

@@ -20,6 +20,15 @@ final class StepExecutor {
             "ready|quick|watch|slow|still|hold|shards|controller|load|distribution|groups( \\S+){1,3}|ring ("
                     + RingFigure.STAGES_REGEX + ")";
 
+    /** Matches the assertions on the contents of logs. */
+    private static final String LOG_ASSERTION_REGEX =
+            "! .* (stored|committed|can't commit|will lose|needs a|began its|does not have|majority has) .*";
+
+    private static final String SLOW_COMMAND_REGEX = "(bench|wait|check|mend|start)\\b.*|.* --(timeout|wait)\\b.*";
+
+    /** The number of polls after which the wait for an assertion is announced. */
+    private static final int QUIET_POLLS = 10;
+
     private final Lesson lesson;
     private final LessonCluster cluster;
     private final LessonEnvironment fixture;
@@ -63,9 +72,17 @@ final class StepExecutor {
                                 e.code(), step.actionPositions().get(i) + ": " + e.getMessage(), e.hint(), e);
             }
         }
+        boolean needsLogs = step.actions().stream().anyMatch(action -> action.matches(LOG_ASSERTION_REGEX))
+                && step.commands().noneMatch(command -> command.startsWith("log"));
+        if (needsLogs && isShown && !view.hasVisualization() && !isStopped.getAsBoolean()) {
+            runCommand(LessonCommandLine.parse("log {group} -n 6"), true);
+        }
     }
 
     private void performAction(char prefix, String line, boolean isShown) {
+        if (isShown && prefix == '%' && line.matches(SLOW_COMMAND_REGEX)) {
+            view.announceWait("preparing the next step");
+        }
         if (prefix == '!') {
             awaitAssertion(line, isShown);
         } else if (prefix != '*') {
@@ -95,7 +112,14 @@ final class StepExecutor {
         BooleanSupplier holds = shardAssertion != null
                 ? shardAssertion
                 : () -> LessonAssertion.evaluate(assertion, cluster.captureState(), variables.groupId());
-        if (!cluster.awaitCondition(() -> isStopped.getAsBoolean() || holds.getAsBoolean())) {
+        int[] polls = {0};
+        BooleanSupplier isDone = () -> {
+            if (++polls[0] == QUIET_POLLS && isShown) {
+                view.announceWait("waiting until " + variables.expandInText(line));
+            }
+            return isStopped.getAsBoolean() || holds.getAsBoolean();
+        };
+        if (!cluster.awaitCondition(isDone)) {
             throw unexpectedBehaviorError("the nodes do not confirm that " + variables.expandInText(line) + ".");
         }
         view.showWaitingFor(null);
@@ -106,6 +130,7 @@ final class StepExecutor {
         switch (directive) {
             case "ready" -> {
                 if (fixture.findClusterProblem() != null) {
+                    view.announceWait("waiting until the cluster is healthy");
                     // A node that was just restarted or resumed may not be following the leader yet.
                     fixture.repairCluster();
                 }

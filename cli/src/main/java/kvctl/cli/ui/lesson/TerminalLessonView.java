@@ -113,6 +113,11 @@ final class TerminalLessonView implements LessonView {
     }
 
     @Override
+    public void announceWait(String activity) {
+        shell.printInfo("  (" + activity + ")");
+    }
+
+    @Override
     public void showCommand(String command) {
         printAndSaveForRepeat("");
         printAndSaveForRepeat("  " + console.colorize(Color.CYAN, "kvctl " + command));

@@ -47,12 +47,12 @@ final class PendingLogEntryDiagnostics {
             return "No node that responds has entry " + trace.index() + " of term " + trace.term() + ".";
         } else if (lost) {
             return "Entry " + trace.index() + " on " + holderNames
-                    + " will be overwritten: a newer leader has another entry there.";
+                    + " will be overwritten: another entry is committed there.";
         }
         String reason = unreachable.isEmpty()
                 ? "a majority does not have it yet"
                 : unreachable.size() + " of " + group.nodeIds().size()
                         + (unreachable.size() == 1 ? " nodes does not respond" : " nodes do not respond");
-        return "Entry " + trace.index() + " is on " + holderNames + ", but not committed: " + reason + ".";
+        return "Entry " + trace.index() + " is on " + holderNames + ", but not known to be committed: " + reason + ".";
     }
 }

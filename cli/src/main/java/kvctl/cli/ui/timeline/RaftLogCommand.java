@@ -32,7 +32,8 @@ import picocli.CommandLine.Parameters;
         name = "log",
         header = "Show the Raft logs of a group's replicas side by side.",
         description = "%nEach entry is shown as its term, and the last entries also with their contents; ?"
-                + " marks an entry that is not committed yet, x one that will be overwritten. A node that"
+                + " marks an entry that is not known to be committed, x one that will be overwritten, and = one"
+                + " that is only in the snapshot. A node that"
                 + " is cut off shows its own copy of the log. For the nodes' log files, see 'kvctl cluster logs'.",
         footer = {
             "  Compare the logs of a group:",

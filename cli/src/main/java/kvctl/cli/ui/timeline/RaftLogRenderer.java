@@ -99,7 +99,9 @@ final class RaftLogRenderer {
         lines.addAll(renderEntryContents(pollResults, selectedNodes, first, last));
         List<String> meanings = new ArrayList<>(List.of("each entry is shown by its term"));
         meanings.addAll(legend.values());
-        lines.add(console.colorize(Color.DIM, String.join("; ", meanings)));
+        String oneLine = String.join("; ", meanings);
+        (oneLine.length() <= columns ? List.of(oneLine) : List.of(meanings.get(0), String.join("; ", legend.values())))
+                .forEach(line -> lines.add(console.colorize(Color.DIM, line)));
         return lines;
     }
 
@@ -151,13 +153,17 @@ final class RaftLogRenderer {
 
     private String formatHeadline(ReplicaLogComparison logs) {
         String committed = "committed up to " + logs.commitIndex();
-        if (logs.mostCommitted() == null) {
+        if (logs.reports().isEmpty()) {
             return "no replica responds";
         }
         if (logs.leader() == null) {
             return "no leader, " + committed;
         }
         String leader = map.nodeName(logs.leader().leaderId());
+        if (logs.leader().term() < logs.highestTerm()) {
+            return leader + " still acts as leader of term " + logs.leader().term() + ", but term " + logs.highestTerm()
+                    + " has begun; " + committed;
+        }
         return leader + " is leader in term " + logs.leader().term() + ", " + committed;
     }
 
@@ -175,7 +181,7 @@ final class RaftLogRenderer {
                     + " (an older release: no details)";
         }
         String state = DiagnosisText.roleWord(replica.role())
-                + (logs.leader() != null && replica.term() < logs.leader().term() ? ", term " + replica.term() : "");
+                + (replica.term() < logs.highestTerm() ? ", term " + replica.term() : "");
         if (isExternalProgramWithoutEntries(replica)) {
             return replica.is(Role.UNTOLD) ? "  reports no role and no log" : "  " + state + ", reports no entries";
         }
@@ -199,7 +205,7 @@ final class RaftLogRenderer {
                     cell = formatCellAndUpdateLegend(term, "x", "x will be overwritten");
                     color = Color.RED;
                 } else if (index > committed) {
-                    cell = formatCellAndUpdateLegend(term, "?", "? not committed");
+                    cell = formatCellAndUpdateLegend(term, "?", "? not known to be committed");
                     color = Color.YELLOW;
                 } else {
                     cell = term + " ";

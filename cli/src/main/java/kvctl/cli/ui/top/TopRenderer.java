@@ -54,7 +54,7 @@ public final class TopRenderer {
     private static final int COLUMN_GAP = 2;
 
     /** The kinds of events that {@code top} omits to save space. The {@code timeline} command shows them. */
-    private static final Set<String> HIDDEN_EVENT_KINDS = Set.of("votes", "refuses", "follows");
+    private static final Set<String> HIDDEN_EVENT_KINDS = Set.of("votes", "refuses", "follows", "compacts", "freezes");
 
     /**
      * The state of the {@code top} user interface, apart from the cluster snapshot.
@@ -260,7 +260,12 @@ public final class TopRenderer {
         int leader = health.leaderId();
         int spare = health.margin();
         String leaderText = leader == 0
-                ? "no leader"
+                ? snapshot.leaderId(group.groupId()) == 0
+                        ? "no leader"
+                        : "("
+                                + TextWidth.truncate(
+                                        snapshot.map().nodeName(snapshot.leaderId(group.groupId())), MAX_NAME_WIDTH)
+                                + ")"
                 : TextWidth.truncate(snapshot.map().nodeName(leader), MAX_NAME_WIDTH) + " leads";
         // An external program may also append reads to its log, so its log entries are not called writes.
         String unit = snapshot.map().isOfPrograms() ? "commits" : "writes";

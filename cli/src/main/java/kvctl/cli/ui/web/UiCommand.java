@@ -139,7 +139,7 @@ public final class UiCommand implements Callable<Integer> {
         if (simulated) {
             throw UserException.usage("--lesson needs real nodes, so it can't be combined with --simulated.", null);
         }
-        try (Lecture lecture = Lecture.openForWebUi(shell, commands, lesson);
+        try (Lecture lecture = Lecture.open(shell, commands, lesson);
                 StopRequest stop = new StopRequest(shell)) {
             if (!lecture.hasTemporaryCluster()) {
                 shell.connection().shardMap(); // Fails with a helpful error if the cluster is unreachable.

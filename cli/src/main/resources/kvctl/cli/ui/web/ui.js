@@ -39,9 +39,13 @@ $('shell').onsubmit = event => {
   event.preventDefault();
   const line = $('line').value.trim();
   if (line) {
-    line === 'w' ? writeSample('put') : runCommand(line);
     $('line').value = '';
     $('line').blur();
+    if (/^(kvctl )?(help\b|--help$|-h$|\?$)/.test(line)) {
+      $('help').showModal();
+    } else {
+      line === 'w' ? writeSample('put') : runCommand(line);
+    }
   }
 };
 
@@ -113,6 +117,7 @@ beforeCommand(async line => {
 
 source.addEventListener('lessons', event => {
   lessons = JSON.parse(event.data);
+  $('lessons').disabled = false;
   setLessonController({send: sendLessonLine, nextLesson});
 });
 
@@ -161,7 +166,7 @@ function nodeCommands({id, name, state, replica}) {
     return [['Start', `start ${name}`]];
   }
   const group = map.groups.find(each => each.id === shown)?.name;
-  const leadershipCommands = replica?.role === 'follower' && !map.programs ? [['Start an election', `campaign ${group} ${name}`], ['Make it leader', `transfer ${group} ${name}`]] : [];
+  const leadershipCommands = ['follower', 'pre-candidate', 'candidate'].includes(replica?.role) && !map.programs ? [['Start an election', `campaign ${group} ${name}`], ['Make it leader', `transfer ${group} ${name}`]] : [];
   return [...heal, ...leadershipCommands, ['Cut off', `isolate ${name}`], ['Pause', `pause ${name}`], ['Kill', `kill ${name}`]];
 }
 

@@ -48,7 +48,7 @@ class DiagnosisTruthTest {
     private static final Pattern REMEDY = Pattern.compile("'" + COMMAND + "([^']+)'(?=[^.]* (restores|lets) the)");
     private static final Pattern UNDO = Pattern.compile("(?:undo|hint): " + COMMAND + "(.+)");
 
-    /** The conditions that need a slow start, or the handshake between real nodes. */
+    /** The conditions that need a slow start, or the handshake between real nodes. {@code NodeConditionsIT} has them. */
     private static final EnumSet<NodeCondition> CONDITIONS_OF_REAL_PROCESSES =
             EnumSet.of(NodeCondition.STARTING, NodeCondition.NEW, NodeCondition.WIPED, NodeCondition.FOREIGN);
 
@@ -155,6 +155,7 @@ class DiagnosisTruthTest {
         }
         canLoseMetrics.forEach((groupId, canLose) -> promises.checkCanLose("the metric", groupId, canLose));
         checkCausesAreMentioned(diagnosis, map, views);
+        checkColocatedClient();
         promises.checkTolerance(views.get("status"));
         if (!probe.failedPuts().isEmpty()) {
             checkHintRepairs(cluster.pickOne(probe.failedPuts()));
@@ -164,6 +165,24 @@ class DiagnosisTruthTest {
             assertThat(cluster.run("get " + key).code())
                     .as("exit code of get %s", key)
                     .isEqualTo(3);
+        }
+    }
+
+    /** Checks that {@code status} promises a client at a node exactly what that client gets. */
+    private void checkColocatedClient() {
+        List<String> running =
+                cluster.nodes().stream().filter(cluster::isRunning).toList();
+        if (cluster.hasTimingFaults() || cluster.hasBrokenLinks() || running.isEmpty()) {
+            return;
+        }
+        String node = running.get(cluster.transcript.length() % running.size());
+        cluster.run("client at " + node).assertSuccess();
+        String status = cluster.run("status").out().replaceAll("\\s+", " ");
+        cluster.run("client anywhere").assertSuccess();
+        if (status.contains("All keys are available")) {
+            assertThat(ShardProbe.run(cluster.kvctl.cluster(), node).hasNoFailure())
+                    .as("requests succeed at %s", node)
+                    .isEqualTo(!status.contains("That is for other clients"));
         }
     }
 

@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 import kvctl.client.KvClient;
 import kvctl.cluster.SimulatedCluster;
 import kvctl.protocol.Shards;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The outcome of a put and a get in every shard, by a new client that reaches all nodes. It is the oracle that
@@ -20,7 +21,12 @@ record ShardProbe(List<Integer> failedPuts, List<Integer> failedGets) {
     private static final long TIMEOUT_MS = 2_000;
 
     static ShardProbe run(SimulatedCluster cluster) {
-        try (KvClient client = cluster.client(null, TIMEOUT_MS)) {
+        return run(cluster, null);
+    }
+
+    /** Probes from a node, if one is given. Such a client may first have to find a node that forwards. */
+    static ShardProbe run(SimulatedCluster cluster, @Nullable String node) {
+        try (KvClient client = cluster.client(node, node == null ? TIMEOUT_MS : 2 * TIMEOUT_MS)) {
             // Connecting first keeps the wait for a paused node out of the requests' time.
             cluster.await(client.admin().shardMapAsync(), 2 * TIMEOUT_MS);
             List<Integer> failedGets = findFailures(cluster, client::getAsync);

@@ -60,7 +60,7 @@ class ReplicaLogComparisonTest {
     }
 
     @Test
-    void replicaThatReportsNoTermsIsAssumedToMatch() {
+    void replicaThatReportsNoTermsHasItsOwnCommitIndex() {
         Replica older = new Replica(1, "follower", 7, 0, 0, 0, 0, 3, 3, 1, 3, List.of(), 0, 0, List.of());
         ReplicaLogComparison logs =
                 ReplicaLogComparison.compare(List.of(older, createReplica("leader", 7, 3, 5, 5, 7, 7)), List.of());

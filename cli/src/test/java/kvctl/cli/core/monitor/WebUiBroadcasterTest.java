@@ -31,7 +31,7 @@ class WebUiBroadcasterTest {
 
     private void publishSnapshots(int count) {
         for (int i = 0; i < count; i++) {
-            broadcaster.publishSnapshot(new ClusterSnapshot("demo", MAP, Map.of(), List.of(), null), List.of());
+            broadcaster.publishSnapshot(new ClusterSnapshot("demo", MAP, Map.of(), List.of()), List.of());
         }
     }
 

@@ -136,7 +136,7 @@ final class ReplayableSimulationTest {
     @Test
     void sameSeedAndCommandsReproduceEverySnapshot() {
         List<String> tokens = List.of(
-                ("put append get delete kill start pause resume isolate partition cut delay heal mend slow campaign transfer"
+                ("put append get delete kill start pause resume isolate partition cut delay heal mend slow campaign snapshot transfer"
                                 + " n1 n2 n3 n4,n5 n1-n2 all leader g1 off 300ms 0 a ' --timeout --from --read stale -")
                         .split(" "));
         for (int seed = 1; seed <= SEEDS; seed++) {

@@ -174,19 +174,21 @@ export class LogsView {
    * @param {string} warning
    * @param {boolean} hasDuplicate
    */
-  #drawLegend(layer, {lesson, layout: {logs: {x, legend: y, fontSize}}}, warning, hasDuplicate) {
+  #drawLegend(layer, {lesson, layout: {right, logs: {x, legend: y, fontSize}}}, warning, hasDuplicate) {
     const put = layer.childrenOf(layer.put('legend', 'g', {class: 'legend'}), 'legend');
     const scale = (fontSize ?? 16) / 16;
     const square = {y: y - 13 * scale, width: 15 * scale, height: 15 * scale, rx: 4};
     put('rect', {id: 'a', x: x + 2, ...square});
     put('text', {id: 'a', class: 'soft', x: x + 26 * scale, y}, 'committed');
     put('rect', {id: 'b', class: 'open', x: x + 128 * scale, ...square});
-    put('text', {id: 'b', class: 'soft', x: x + 152 * scale, y}, 'not committed');
+    const isCrowded = hasDuplicate || warning || x + 370 * scale > right;
+    put('text', {id: 'b', class: 'soft', x: x + 152 * scale, y}, isCrowded ? 'not known yet' : 'not known to be committed');
     if (hasDuplicate && !warning) {
       put('rect', {id: 'c', class: 'duplicate', x: x + 286 * scale, ...square});
       put('text', {id: 'c', class: 'soft', x: x + 310 * scale, y}, 'duplicate');
     } else {
-      put('text', {id: 'c', class: warning ? 'badtext' : 'soft', x: x + 280 * scale, y}, warning || (lesson ? '' : 'number and colour: term'));
+      put('text', {id: 'c', class: warning ? 'badtext' : 'soft', x: x + (isCrowded ? 280 : 390) * scale, y},
+        warning || (lesson || x + 600 * scale > right ? '' : 'number and colour: term'));
     }
   }
 }

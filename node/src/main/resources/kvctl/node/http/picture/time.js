@@ -229,18 +229,20 @@ function joinNames(names) {
 
 function describeGroupEvent(scene, event, nodeName, isSlow) {
   const peer = scene.name(event.peer);
+  const reason = event.text ? `: ${event.text}` : '';
   switch (event.kind) {
     case 'silence': return `${nodeName} got no heartbeat for ${event.value.toLocaleString('en')} ms${isSlow ? ' (by its slow clock)' : ''}`;
     case 'stands': return `${nodeName} starts an election in term ${event.term}`;
     case 'votes': return `${nodeName} votes for ${peer}`;
-    case 'refuses': return `${nodeName} refuses to vote for ${peer}`;
+    case 'refuses': return `${nodeName} refuses to vote for ${peer}${reason}`;
     case 'leads': return `${nodeName} leads`;
-    case 'hands-over': return `${nodeName} transfers leadership to ${peer}`;
+    case 'hands-over': return `${nodeName} hands over to ${peer}${reason}`;
     case 'shards': return `${scene.group.name} took over ${event.value === 1 ? 'shard' : 'shards'} ${event.text}`;
     case 'remark': return event.text || `${nodeName} did something wrong`;
     case 'steps-down': return `${nodeName} steps down: ${{'newer-term': 'there is a newer term', 'no-majority': "it can't reach a majority",
       removed: 'it was removed from the group'}[event.text] ?? event.text}`;
-    default: return null;
+    case 'follows': return null;
+    default: return `${nodeName} ${event.kind} ${event.text}`;
   }
 }
 

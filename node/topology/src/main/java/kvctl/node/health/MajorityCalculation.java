@@ -218,6 +218,11 @@ final class MajorityCalculation {
             return !replicas.containsKey(id) || replicas.get(id).leaderId() == claimedLeader;
         }
         NodeReport.Replica replica = replicas.get(id);
+        if (replica != null
+                && replica.term() > leader.term()
+                && !leader.followers().isEmpty()) {
+            return false; // The member will reject this leader, however recently it has replied.
+        }
         // A follower whose leader stalls keeps losing and finding it, although the leader never changes.
         boolean seeksLeader = replica != null
                 && network.effectBetween(claimedLeader, id) != FaultEffect.DISRUPTS
