@@ -10,6 +10,9 @@ final class LinkEstimate {
     /** The rate that is assumed until one has been measured, which is 1 Mbit/s. */
     static final int ASSUMED_BYTES_PER_MS = 125;
 
+    /** The rate of one of four pieces that share such a link. A wait that even this rate cannot explain is a delay. */
+    private static final int MIN_BYTES_PER_MS = ASSUMED_BYTES_PER_MS / 4;
+
     /** A piece occupies the link for one round trip, but for at least and at most these times. */
     private static final int MIN_PIECE_MS = 25;
 
@@ -39,7 +42,8 @@ final class LinkEstimate {
         roundTripMs = best == null ? sampledRoundTripMs : Math.min(sampledRoundTripMs, roundTripMs + riseMs);
         // TCP may send both pings in one segment with the piece. The transmission then appears as a longer round trip.
         Sample atMost = new Sample(bytes, transmissionMs + sampledRoundTripMs - roundTripMs);
-        boolean isLimited = hasGap || atMost.ms > MAX_FAST_MS && !isFast();
+        boolean mayBeTransmission = atMost.ms > MAX_FAST_MS && atMost.ms <= bytes / MIN_BYTES_PER_MS;
+        boolean isLimited = hasGap || mayBeTransmission && !isFast();
         limitedSamples = isLimited ? limitedSamples + 1 + bytes / (64 << 10) : 0;
         boolean mayBeOneSegment = bytes <= MAX_SEGMENT_BYTES && !isFast();
         long slowerMs = Math.max(transmissionMs, mayBeOneSegment ? Math.min(atMost.ms, 3 * pieceMs() / 2) : 0);
