@@ -8,6 +8,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import kvctl.client.KvClient;
 import kvctl.client.Watch;
@@ -43,8 +44,8 @@ final class LivenessChecker {
     /** The number of steps of a flush for which a request on healthy nodes may have to wait. */
     private static final int MAX_FLUSH_STEPS = 14;
 
-    /** A client, and the node to whose groups it is limited, or 0 if it uses all groups. */
-    private record Probe(String name, SimKvCluster.Client client, int nodeId) {}
+    /** A client, and the groups that must serve it at normal speed. */
+    private record Probe(String name, SimKvCluster.Client client, Predicate<ShardMap.Group> groups) {}
 
     private final SimKvCluster cluster;
     private final RandomGenerator random;
@@ -84,10 +85,16 @@ final class LivenessChecker {
         int nodeId = pick(healthyNodeIds());
         SimKvCluster.Client tunneled = newClientThatReachesOnly(nodeId);
         SimKvCluster.Client gateway = cluster.newColocatedClient(nodeId);
+        // A group does not notice a fault on the link between its leader and a node that is not one of its members.
+        Predicate<ShardMap.Group> hasHealthyLeader =
+                group -> !minority.nodeIds().contains(cluster.leaderId(group.groupId()));
         List<Probe> probes = List.of(
-                new Probe("an old client", oldClient, 0),
-                new Probe("a client that reaches only n" + nodeId, tunneled, 0),
-                new Probe("the gateway of n" + nodeId, gateway, nodeId));
+                new Probe("an old client", oldClient, group -> true),
+                new Probe(
+                        "a client that reaches only n" + nodeId,
+                        tunneled,
+                        hasReplicaOn(nodeId).or(hasHealthyLeader)),
+                new Probe("the gateway of n" + nodeId, gateway, hasReplicaOn(nodeId)));
         // An injected drop loses whole requests between two nodes, and the manual says that a weak one moves no leader.
         hasFinished = awaitNormalSpeed(minority.hasWeakDrop() ? probes.subList(0, 1) : probes)
                 && awaitMigrations()
@@ -209,7 +216,7 @@ final class LivenessChecker {
             Map<String, CompletableFuture<?>> requests = new TreeMap<>();
             for (Probe probe : probes) {
                 probe.client().transport().closeIdleConnections(CLIENT_TIMEOUT_MS);
-                findKeys(probe.nodeId()).forEach((group, key) -> {
+                findKeys(probe.groups()).forEach((group, key) -> {
                     requests.put(
                             "a write to " + group + " by " + probe.name(),
                             probe.client().kv().putAsync(key, key));
@@ -235,8 +242,12 @@ final class LivenessChecker {
                         > MAX_SLOW_ROUNDS);
     }
 
-    /** Returns a key for each group that has a shard and a replica on the node, or with 0 on any node, by group name. */
-    private Map<String, byte[]> findKeys(int nodeId) {
+    private static Predicate<ShardMap.Group> hasReplicaOn(int nodeId) {
+        return group -> group.nodeIds().contains(nodeId);
+    }
+
+    /** Returns a key for each of these groups that has a shard, by group name. */
+    private Map<String, byte[]> findKeys(Predicate<ShardMap.Group> groups) {
         ShardMap map = cluster.shardMap();
         int shards = map.shardGroups().length;
         for (int i = 0; keysByShard.size() < shards; i++) {
@@ -247,7 +258,7 @@ final class LivenessChecker {
         }
         Map<String, byte[]> keys = new TreeMap<>();
         for (int shard = 0; shard < shards; shard++) {
-            if (nodeId == 0 || map.owner(shard).nodeIds().contains(nodeId)) {
+            if (groups.test(map.owner(shard))) {
                 keys.put(map.owner(shard).name(), keysByShard.get(shard));
             }
         }
@@ -275,7 +286,8 @@ final class LivenessChecker {
     }
 
     private boolean checkNewClientAndWatch(int nodeId, KvClient watcher) {
-        byte[] key = findKeys(nodeId).values().stream().findFirst().orElse(null);
+        byte[] key =
+                findKeys(hasReplicaOn(nodeId)).values().stream().findFirst().orElse(null);
         return key == null
                 || retry("event for a write by a new client", LIMIT_MS, () -> {
                     try (Watch watch = watcher.watch(KeyEvent.Scope.KEY, key, null)) {
