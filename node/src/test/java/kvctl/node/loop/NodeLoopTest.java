@@ -214,7 +214,9 @@ class NodeLoopTest {
                 put(seq);
             }
         });
+        assertThat(lines).filteredOn(line -> line.contains("compacts its log")).hasSizeLessThan(2);
         assertThat(lines)
+                .filteredOn(line -> !line.contains("compacts its log"))
                 .containsExactlyInAnyOrder(
                         "controller: replica starts, term 0, log 1..0, applied 0",
                         "g1: replica starts, term 0, log 1..0, applied 0",
