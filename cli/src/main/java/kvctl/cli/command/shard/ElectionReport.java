@@ -36,6 +36,10 @@ final class ElectionReport {
         this.group = group;
         poll(group.nodeIds());
         members.forEach((id, node) -> node.events().forEach(event -> lastEventNumbers.put(id, event.number())));
+        if (members.size() < group.nodeIds().size()) {
+            shell.printInfo("Waiting for the election. Only " + members.size() + " of "
+                    + group.nodeIds().size() + " members can be asked for their votes.");
+        }
     }
 
     void awaitAndPrint(List<Integer> candidateIds) {

@@ -130,7 +130,6 @@ public final class CommandTable {
             disk          breaks   fault           command.fault.DiskFaultCommand*           page
             clock         breaks   fault           command.fault.ClockFaultCommand*          page
             campaign      changes  reconfiguration command.shard.ForceElectionCommand*       page
-            snapshot      changes  repeatable      command.shard.CompactLogCommand*          page
             client        writes   quick           command.data.ClientPlacementCommand
             faults        reads    read            command.fault.ListFaultsCommand
             heal          changes  fault           command.fault.HealFaultsCommand           page
@@ -153,6 +152,7 @@ public final class CommandTable {
             = learning learn : Raft and weaker consistency, demonstrated on the running cluster
             lesson        writes   workload        ui.lesson.LessonCommand                   class
             slow          breaks   fault           command.fault.SlowMotionCommand*          page
+            snapshot      changes  repeatable      command.shard.CompactLogCommand*          page
             demo          writes   workload        verify.suite.DemoCommand*
             = sharding nodes : add, remove and move nodes and shards
             node          moves    quick           command.cluster.ParentCommands$NodeParentCommand
