@@ -162,17 +162,25 @@ final class LessonIT {
     }
 
     @Test
-    void lessonSaysWhatItNeedsIfClusterCannotShowIt() throws Exception {
-        Map<String, String> requirements = Map.of(
-                "join", "'placement: ring'",
-                "redirect", "no node in common",
-                "group-down", "no node in common",
-                "controller-down", "a controller that can lose its majority");
-        for (Map.Entry<String, String> each : requirements.entrySet()) {
-            KvctlRunner.CommandResult result = kvctl.run("lesson", each.getKey(), "--auto");
-            assertThat(result.assertExitCode(7).err()).contains(each.getValue(), "examples/sharding.yaml");
-            assertThat(result.out()).isEmpty();
+    void lessonGetsATemporaryClusterIfTheCurrentOneCannotShowIt() throws Exception {
+        for (String name :
+                IS_SOAK ? List.of("join", "redirect", "group-down", "controller-down") : List.of("redirect")) {
+            KvctlRunner.CommandResult result = kvctl.run("lesson", name, "--auto");
+            assertThat(result.assertSuccess().err()).contains("temporary cluster of 6 nodes");
+            assertThat(result.out()).contains("\nTakeaway: ");
         }
+    }
+
+    @Test
+    void migrationLessonDoesNotStartWhileMigrationsArePaused() throws Exception {
+        kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").assertSuccess();
+        kvctl.run("migrate", "pause").assertSuccess();
+        KvctlRunner.CommandResult result = kvctl.run("lesson", "move", "--auto");
+        kvctl.run("migrate", "resume").assertSuccess();
+
+        assertThat(result.assertExitCode(7).out()).isEmpty();
+        assertThat(result.err())
+                .isEqualTo("This lesson moves a shard, but migrations are paused.\nhint: kvctl migrate resume\n");
     }
 
     @Test
@@ -190,7 +198,6 @@ final class LessonIT {
     void webUiStartsTemporaryClusterForOneLessonOnlyIfNoneIsRunningOrNamed(@TempDir Path temp) throws Exception {
         KvctlRunner newcomer = new KvctlRunner(temp.resolve("home"));
         newcomer.run("-c", "missing", "ui", "--lesson", "move").assertExitCode(4);
-        newcomer.run("lesson", "move", "--auto").assertExitCode(4);
 
         assertThat(presentUntilFirstStep(newcomer, "locate")).contains("temporary cluster of 6 nodes");
         assertThat(newcomer.run("cluster", "list", "--no-header").out()).isEmpty();

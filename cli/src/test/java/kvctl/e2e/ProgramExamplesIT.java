@@ -136,7 +136,8 @@ final class ProgramExamplesIT {
     @Test
     void lessonRevealsBugInExternalProgram() throws Exception {
         startCluster("mistakes.py", "3", 3);
-        assertThat(kvctl.run("lesson", "crash").assertExitCode(7).err()).contains("needs kvctl's own nodes");
+        assertThat(kvctl.run("lesson", "commit", "--auto").assertSuccess().err())
+                .contains("temporary cluster");
         assertThat(kvctl.run("lesson", "mistake", "--auto").assertSuccess().out())
                 .contains("The answer is 3: the read without asking", "read_ok");
         assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();

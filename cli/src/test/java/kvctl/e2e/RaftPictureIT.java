@@ -101,7 +101,7 @@ final class RaftPictureIT {
         page.resize(390, 664);
         try {
             page.awaitExpressionValue("document.body.classList.contains('phone')", "true");
-            awaitCount(".legend", "not committed", 1);
+            awaitCount(".legend", "not known", 1);
             List.of("Agra", "Goa", "Kochi").forEach(value -> awaitCount(".entry.open", value, 2));
             page.awaitExpressionValue(
                     matching("text", "") + ".map(each => each.textContent).filter(text => /^\\d+$/.test(text))"

@@ -375,7 +375,7 @@ final class VisualizationIT {
         assertThat(shared.run("explain", "put", "a", "2", "--timeout", "8s")
                         .assertExitCode(6)
                         .err())
-                .containsPattern("Entry \\d+ is on n\\d, but not committed: ");
+                .containsPattern("Entry \\d+ is on n\\d, but not known to be committed: ");
         // Retry, because the log view omits a node that does not respond immediately.
         await().atMost(TIMEOUT)
                 .untilAsserted(() ->

@@ -51,6 +51,7 @@ final class ReplayableSimulationTest {
                         "figure-8",
                         "split-vote",
                         "nobody-wins",
+                        "behind",
                         "retry",
                         "stale",
                         "lost-write");

@@ -9,25 +9,11 @@ import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
-import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the preconditions of the {@code lesson} command and its behavior in scripts. */
 final class LessonCommandTest {
-    @Test
-    void migrationLessonDoesNotStartWhileMigrationsArePaused(@TempDir Path home) throws Exception {
-        try (FakeNode node = new FakeNode()) {
-            TestConsole kv = new TestConsole();
-            kv.env.put("KVCTL_CLUSTER", node.address());
-            kv.env.put("KVCTL_HOME", home.toString());
-            node.enableSharding().steering = new ShardMap.Steering(true, 0);
-            assertThat(kv.run("lesson", "move", "--auto")).isEqualTo(7);
-            assertThat(kv.out()).isEmpty();
-            assertThat(kv.err())
-                    .isEqualTo("This lesson moves a shard, but migrations are paused.\nhint: kvctl migrate resume\n");
-        }
-    }
 
     @Test
     void failedLessonReportsReasonAndScriptContinues(@TempDir Path home) throws Exception {
@@ -35,7 +21,7 @@ final class LessonCommandTest {
             TestConsole kv = new TestConsole();
             kv.env.put("KVCTL_CLUSTER", node.address());
             kv.env.put("KVCTL_HOME", home.toString());
-            assertThat(kv.run("-e", "lesson crash --auto", "-e", "echo next", "-e", "get none", "-e", "echo never"))
+            assertThat(kv.run("-e", "lesson sharding --auto", "-e", "echo next", "-e", "get none", "-e", "echo never"))
                     .isEqualTo(7);
             assertThat(kv.out()).isEqualTo("next\n");
             assertThat(kv.err()).contains("Lessons need a group of at least three nodes");
@@ -49,7 +35,7 @@ final class LessonCommandTest {
             kv.env.put("KVCTL_CLUSTER", node.address());
             kv.env.put("KVCTL_HOME", home.toString());
             assertThat(kv.run("put", "lesson", "week 5")).isZero();
-            assertThat(kv.run("lesson", "join", "--auto")).isEqualTo(7);
+            assertThat(kv.run("lesson", "sharding", "--auto")).isEqualTo(7);
             assertThat(kv.run("get", "lesson")).isZero();
             assertThat(kv.out()).isEqualTo("week 5");
         }

@@ -118,10 +118,10 @@ class ExplainTest {
         NodePollResult down = new NodePollResult(null, false, null);
         NodePollResult alone = createPollResult(2, "pre-candidate", 40, 41, List.of());
         assertThat(describeEntryStatus(down, alone, down))
-                .isEqualTo("Entry 41 is on n2, but not committed: 2 of 3 nodes do not respond.");
+                .isEqualTo("Entry 41 is on n2, but not known to be committed: 2 of 3 nodes do not respond.");
         NodePollResult behind = createPollResult(1, "follower", 40, 40, List.of());
         assertThat(describeEntryStatus(behind, alone, behind))
-                .isEqualTo("Entry 41 is on n2, but not committed: a majority does not have it yet.");
+                .isEqualTo("Entry 41 is on n2, but not known to be committed: a majority does not have it yet.");
         List<NodeSight.Peer> peers =
                 List.of(new NodeSight.Peer(1, 40, 42, false), new NodeSight.Peer(3, 40, 42, false));
         assertThat(describeEntryStatus(behind, createPollResult(2, "leader", 40, 41, peers), behind))
