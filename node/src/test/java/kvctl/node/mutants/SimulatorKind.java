@@ -18,7 +18,7 @@ public enum SimulatorKind {
     MEMBERS("members", 5),
     /** Simulates the transfer of a large snapshot while clients write. */
     SNAPSHOT("snapshot", 0),
-    /** Runs the scripted scenarios with a faulty node that the random ones reach too rarely. */
+    /** Runs the scripted scenarios for situations that random runs reach too rarely. */
     FAULTY("faulty", 0),
     /** Simulates a whole cluster, with nodes, controller, groups, shard migrations and clients. */
     CLUSTER("cluster", 0),

@@ -4,6 +4,7 @@ import java.util.concurrent.CompletionException;
 import kvctl.node.sim.BadNodeScenarioTest;
 import kvctl.node.sim.ClusterSimulationRun;
 import kvctl.node.sim.ClusterSize;
+import kvctl.node.sim.MovedTtlScenarioTest;
 import kvctl.node.sim.RuleViolationException;
 import kvctl.node.sim.SnapshotUnderLoadTest;
 import kvctl.protocol.Placement;
@@ -39,11 +40,12 @@ public final class SingleSeedRunner {
         }
     }
 
-    /** Runs the scripted scenarios with a faulty node. The number of nodes is fixed. */
+    /** Runs the scripted scenarios, most of which have a faulty node. The number of nodes is fixed. */
     public static Throwable faulty(long seed, int nodes) {
         try {
             FaultyReplicaTest.runSeed(seed);
             BadNodeScenarioTest.runForMutants();
+            new MovedTtlScenarioTest().R15_firstPutAfterAMigrationRemovesTheTtl();
             return null;
         } catch (AssertionError | CompletionException | RuleViolationException violation) {
             return violation;

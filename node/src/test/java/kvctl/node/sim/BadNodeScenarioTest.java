@@ -41,6 +41,8 @@ public class BadNodeScenarioTest {
     public static void runForMutants() {
         new BadNodeScenarioTest().G13_handedOverShardIsFoundWhileItsSourceIsDown(false);
         new BadNodeScenarioTest().M14_slowNodeGetsNoLeadershipBack();
+        new BadNodeScenarioTest().M13_nodeThatLacksALinkGetsNoLeadership();
+        new BadNodeScenarioTest().M14_idleNodeGetsALeadershipThroughAChainOfTransfers();
         new BadNodeScenarioTest().D12_leaderWithFullLogsDoesNotWaitForABadFollower("disk n3 full");
         new BadNodeScenarioTest().D12_leaderWithFullLogsDoesNotWaitForABadFollower("disk n3 slow 700ms");
         new BadNodeScenarioTest().M17_migrationLeavesASlowFollowerOfItsSource();
@@ -208,6 +210,47 @@ public class BadNodeScenarioTest {
         assertThat(log).isEmpty();
     }
 
+    /** Starts five hosts, and pins the given nodes as the leaders of the data groups. */
+    private void startWithLeaders(String groups, int... leaderIds) {
+        start(
+                "nodes: {n1: {host: a}, n2: {host: b}, n3: {host: c}, n4: {host: d}, n5: {host: e}}\ncontroller: [n5]\ngroups: "
+                        + groups);
+        IntStream.range(0, leaderIds.length).forEach(i -> pin(i + 1, leaderIds[i]));
+        cluster.runFor(PROMISED_MS);
+        assertThat(findLeaders(leaderIds.length)).containsExactly(leaderIds);
+    }
+
+    private int[] findLeaders(int groups) {
+        return IntStream.rangeClosed(1, groups).map(cluster::leaderId).toArray();
+    }
+
+    private int[] unpinAndAwaitLeaders(int groups) {
+        // A pin lasts for one term.
+        for (int groupId = 1; groupId <= groups; groupId++) {
+            int leaderId = cluster.leaderId(groupId);
+            transfer(groupId, leaderId == 2 ? 3 : 2);
+            transfer(groupId, leaderId);
+        }
+        cluster.runFor(4 * PROMISED_MS);
+        return findLeaders(groups);
+    }
+
+    @Test
+    void M13_nodeThatLacksALinkGetsNoLeadership() {
+        startWithLeaders("{g1: [n1, n2, n3], g2: [n1, n2, n3], g3: [n1, n2, n3]}", 1, 1, 1);
+        inject("cut n3-n4");
+        cluster.runFor(PROMISED_MS);
+
+        assertThat(unpinAndAwaitLeaders(3)).containsOnly(1, 2);
+    }
+
+    @Test
+    void M14_idleNodeGetsALeadershipThroughAChainOfTransfers() {
+        startWithLeaders("{g1: [n1, n2, n3], g2: [n1, n2, n3], g3: [n2, n3, n4], g4: [n2, n3, n4]}", 1, 1, 2, 3);
+
+        assertThat(unpinAndAwaitLeaders(4)).containsExactlyInAnyOrder(1, 2, 3, 4);
+    }
+
     @Test
     void M14_slowNodeGetsNoLeadershipBack() {
         start("nodes: {n1: {host: a}, n2: {host: b}, n3: {host: c}}\ngroups: 3");
@@ -258,9 +301,13 @@ public class BadNodeScenarioTest {
         assertThat(cluster.shardMap().moves()).isZero();
     }
 
-    private void pin(int groupId, int nodeId) {
+    private void transfer(int groupId, int nodeId) {
         cluster.await(admin.admin().transferLeadershipAsync(groupId, nodeId), PROMISED_MS);
         cluster.await("the transfer", () -> cluster.leaderId(groupId) == nodeId, PROMISED_MS);
+    }
+
+    private void pin(int groupId, int nodeId) {
+        transfer(groupId, nodeId);
         cluster.await(admin.admin().transferLeadershipAsync(groupId, 0), PROMISED_MS);
     }
 
