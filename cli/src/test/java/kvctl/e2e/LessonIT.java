@@ -177,7 +177,7 @@ final class LessonIT {
         kvctl.run("migrate", "pause").assertSuccess();
         KvctlRunner.CommandResult result = kvctl.run("lesson", "move", "--auto");
         kvctl.run("migrate", "resume").assertSuccess();
-kvctl.run("leave", "g2", "--wait").assertSuccess();
+        kvctl.run("leave", "g2", "--wait").assertSuccess();
 
         assertThat(result.assertExitCode(7).out()).isEmpty();
         assertThat(result.err())
