@@ -88,8 +88,11 @@ final class LivenessChecker {
         // A group does not notice a fault on the link between its leader and a node that is not one of its members.
         Predicate<ShardMap.Group> hasHealthyLeader =
                 group -> !minority.nodeIds().contains(cluster.leaderId(group.groupId()));
+        // The old client is a forwarded client too if it cannot reach a group's leader.
+        Predicate<ShardMap.Group> isTimed = group ->
+                !minority.hasWeakDrop() || !minority.hiddenNodeIds().contains(cluster.leaderId(group.groupId()));
         List<Probe> probes = List.of(
-                new Probe("an old client", oldClient, group -> true),
+                new Probe("an old client", oldClient, isTimed),
                 new Probe(
                         "a client that reaches only n" + nodeId,
                         tunneled,
