@@ -44,6 +44,8 @@ final class KubernetesManifestsIT {
             }
             until k create namespace shop >/dev/null 2>&1; do kill -0 $api_pid || { tail -n 5 api.log; exit 1; }; sleep 1; done
             k label namespace shop pod-security.kubernetes.io/warn=restricted
+            # The first manifest has the update strategy and the volume size of earlier releases.
+            sed -i -e '/updateStrategy:/,+2d' -e 's/storage: 32Gi/storage: 10Gi/' k8s/kvctl.yaml
             k apply --validate=strict -k k8s
 
             sed -i -e 's/heap: 256MiB/heap: 512MiB/' \\
@@ -52,7 +54,7 @@ final class KubernetesManifestsIT {
             "$KVCTL" topology export -f k8s/topology.yaml --format k8s --existing --out new
             cp new/*.yaml k8s/
             k apply --validate=strict -k k8s
-            k get -n shop statefulset team -o 'jsonpath=pods: {.spec.replicas}'
+            k get -n shop statefulset team -o 'jsonpath=pods: {.spec.replicas} {.spec.updateStrategy.type}'
             """;
 
     @TempDir
@@ -67,6 +69,7 @@ final class KubernetesManifestsIT {
         String output = kvctl.runScript(Files.writeString(temp.resolve("apply.sh"), SCRIPT))
                 .assertSuccess()
                 .out();
-        assertThat(output).contains("service/team-client created", "statefulset.apps/team configured", "pods: 4");
+        assertThat(output)
+                .contains("service/team-client created", "statefulset.apps/team configured", "pods: 4 OnDelete");
     }
 }

@@ -1,16 +1,24 @@
 package kvctl.cli.command.deploy;
 
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import kvctl.node.topology.ServiceBuilder;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BuildInfo;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Exports a cluster as a Kubernetes StatefulSet. Its pods have ordinal names, so the exported topology uses these as
@@ -25,6 +33,14 @@ final class KubernetesExporter {
      * every start, which fails if the image was loaded by hand and is in no registry.
      */
     private static final String IMAGE_TAG = BuildInfo.CURRENT.version().replaceAll("[^A-Za-z0-9_.-]+", "-");
+
+    /** Three times the 10 GB of data that a node is planned for, because its files also hold overwritten values. */
+    private static final String VOLUME_SIZE = "32Gi";
+
+    private static final String EARLIER_VOLUME_SIZE = "10Gi";
+    private static final String MANIFEST_FILE = "kvctl.yaml";
+    private static final Pattern STORAGE_REQUEST =
+            Pattern.compile("(?m)^[^#\\n]*\\bstorage: *[\"']?([0-9][0-9.]*[A-Za-z]*)");
 
     private static final String MANIFEST_TEMPLATE = """
             # Cluster '%1$s', written by 'kvctl topology export --format k8s'. kustomization.yaml adds the topology and the secrets.
@@ -68,6 +84,9 @@ final class KubernetesExporter {
               serviceName: %2$s
               replicas: %4$d
               podManagementPolicy: Parallel               # a pod is ready only once its peers are running
+              updateStrategy:                             # a rolling update would not wait for a pod that is down, so
+                type: OnDelete                            # delete the pods yourself, each after 'kvctl wait healthy'
+                rollingUpdate: null
               selector:
                 matchLabels: { app: %2$s }
               template:
@@ -138,7 +157,7 @@ final class KubernetesExporter {
                 - metadata: { name: data }
                   spec:
                     accessModes: [ReadWriteOnce]
-                    resources: { requests: { storage: 10Gi } }
+                    resources: { requests: { storage: %8$s } }
             """;
 
     private static final String KUSTOMIZATION_TEMPLATE = """
@@ -178,7 +197,8 @@ final class KubernetesExporter {
                         pods.groups(),
                         withClientServiceNames(pods.service(), name, namespace),
                         pods.placement()),
-                true);
+                true,
+                VOLUME_SIZE);
     }
 
     /** Adds the names of the Service for clients, so that the nodes' certificates are valid for them. */
@@ -193,8 +213,19 @@ final class KubernetesExporter {
         return DeploymentBundle.dnsLabel(topology.cluster(), "kvctl");
     }
 
+    /**
+     * Returns the volume size in the manifest next to a deployed topology, or else that of earlier releases. Kubernetes
+     * rejects a StatefulSet whose volume size has changed.
+     */
+    static String readDeployedVolumeSize(Path topologyFile) throws IOException {
+        Path manifest = topologyFile.resolveSibling(MANIFEST_FILE);
+        Matcher request = STORAGE_REQUEST.matcher(
+                Files.isRegularFile(manifest) ? Files.readString(manifest, StandardCharsets.ISO_8859_1) : "");
+        return request.find() ? request.group(1) : EARLIER_VOLUME_SIZE;
+    }
+
     /** Returns the files for a topology whose nodes already have the names of the pods. */
-    static DeploymentBundle render(Topology topology, boolean hasReadToken) {
+    static DeploymentBundle render(Topology topology, boolean hasReadToken, String volumeSize) {
         String name = resourceName(topology);
         List<Topology.Node> nodes = topology.present();
         for (int ordinal = 0; ordinal < nodes.size(); ordinal++) {
@@ -211,7 +242,7 @@ final class KubernetesExporter {
         String namespace = hostLabels.length > 2 ? hostLabels[2] : null;
         Map<String, String> files = new LinkedHashMap<>();
         files.put(
-                "kvctl.yaml",
+                MANIFEST_FILE,
                 MANIFEST_TEMPLATE.formatted(
                         topology.cluster(),
                         name,
@@ -222,22 +253,27 @@ final class KubernetesExporter {
                                 .max()
                                 .orElseThrow(),
                         IMAGE_TAG,
-                        renderSecretItems(topology, hasReadToken)));
+                        renderSecretItems(topology, hasReadToken),
+                        volumeSize));
         StringBuilder kustomization = new StringBuilder(KUSTOMIZATION_TEMPLATE.formatted(
                 name, IMAGE_TAG, namespace == null ? "" : "namespace: \"" + namespace + "\"\n"));
         DeploymentBundle.secretFileNames(topology, hasReadToken)
                 .forEach(file -> kustomization.append("      - certs/" + file + "\n"));
         files.put("kustomization.yaml", kustomization.toString());
-        return DeploymentBundle.forContainers(
-                topology,
-                files,
-                List.of(
-                        "kvctl cluster certs -f DIR/topology.yaml",
-                        "docker build -t kvctl:" + IMAGE_TAG + " DIR",
-                        "load the image into kind or minikube, or push it and name its registry in DIR/kustomization.yaml",
-                        "kubectl apply -k DIR",
-                        "kubectl exec " + (namespace == null ? "" : "-n " + namespace + " ") + name
-                                + "-0 -- kvctl status"));
+        return DeploymentBundle.forContainers(topology, files, listNextSteps(name, namespace));
+    }
+
+    private static List<String> listNextSteps(String name, @Nullable String namespace) {
+        List<String> steps = new ArrayList<>(List.of(
+                "kvctl cluster certs -f DIR/topology.yaml",
+                "docker build -t kvctl:" + IMAGE_TAG + " DIR",
+                "load the image into kind or minikube, or push it and name its registry in DIR/kustomization.yaml"));
+        if (namespace != null && !namespace.equals("default")) {
+            steps.add("kubectl create namespace " + namespace);
+        }
+        steps.add("kubectl apply -k DIR");
+        steps.add("kubectl exec " + (namespace == null ? "" : "-n " + namespace + " ") + name + "-0 -- kvctl status");
+        return steps;
     }
 
     /**

@@ -13,6 +13,9 @@ import kvctl.node.topology.Topology;
 public final class SystemdExporter {
     static final String UNIT_FILE = "kvctl@.service";
 
+    /** The directory in which systemd keeps the state directories of the unit, because it has a dynamic user. */
+    private static final String DATA_MOUNT_POINT = "/var/lib/private/kvctl";
+
     /**
      * The text of the unit file. It omits MemoryDenyWriteExecute, because the JVM's JIT compiler generates code at run
      * time.
@@ -25,10 +28,25 @@ public final class SystemdExporter {
             #
             #   systemctl link /etc/kvctl/kvctl@.service
             #   systemctl enable --now kvctl@%2$s
+            #
+            # The unit needs systemd 247 or later. After you change it, run 'systemctl daemon-reload'.
+            #
+            # The data is in %3$s, and /var/lib/kvctl contains only links to it. To use a data disk,
+            # add it to /etc/fstab with the mount point %3$s, and run this before the first start:
+            #
+            #   install -d -m 700 /var/lib/private %3$s
+            #   touch %3$s/NOT-MOUNTED
+            #   systemctl daemon-reload
+            #   mount %3$s
             [Unit]
             Description=kvctl node %%i of cluster %1$s
             Wants=network-online.target
             After=network-online.target
+            RequiresMountsFor=%3$s/%%i
+            # The data disk hides this file while it is mounted.
+            AssertPathExists=!%3$s/NOT-MOUNTED
+            # A disk at this path would stay empty. Mount it at %3$s instead.
+            AssertPathIsMountPoint=!/var/lib/kvctl
 
             [Service]
             Type=notify
@@ -82,7 +100,7 @@ public final class SystemdExporter {
         Topology.Node first = topology.present().get(0);
         Map<String, String> files = new LinkedHashMap<>();
         files.put(DeploymentBundle.TOPOLOGY_FILE, topology.toYaml());
-        files.put(UNIT_FILE, UNIT_TEMPLATE.formatted(topology.cluster(), first.name()));
+        files.put(UNIT_FILE, UNIT_TEMPLATE.formatted(topology.cluster(), first.name(), DATA_MOUNT_POINT));
         List<String> steps = new ArrayList<>(List.of(
                 "kvctl cluster certs -f DIR/topology.yaml",
                 "then do the following for each node on its machine, shown here for " + first.name() + " on "
@@ -90,7 +108,8 @@ public final class SystemdExporter {
                 "  copy kvctl to /usr/local/bin, and DIR/" + DeploymentBundle.TOPOLOGY_FILE + " and DIR/" + UNIT_FILE
                         + " to /etc/kvctl",
                 "  copy only these from DIR/certs to /etc/kvctl/certs: "
-                        + String.join(" ", DeploymentBundle.secretFileNames(first.name(), true))));
+                        + String.join(" ", DeploymentBundle.secretFileNames(first.name(), true)),
+                "  if it has a data disk, mount that at " + DATA_MOUNT_POINT + ", as the top of the unit explains"));
         startCommands(first.name()).forEach(command -> steps.add("  " + command));
         return new DeploymentBundle(files, false, steps);
     }

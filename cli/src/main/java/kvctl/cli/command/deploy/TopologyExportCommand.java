@@ -210,12 +210,13 @@ public final class TopologyExportCommand implements Callable<Integer> {
         };
     }
 
-    private DeploymentBundle exportExisting(Topology topology) {
+    private DeploymentBundle exportExisting(Topology topology) throws IOException {
         // A container does not start if one of its secrets is missing, and a deployed cluster may have no read token.
         boolean hasReadToken = Files.exists(file.resolveSibling("certs").resolve(NodeFiles.READ_TOKEN_FILE));
         return switch (platform) {
             case COMPOSE -> ComposeExporter.render(topology, hasReadToken);
-            case K8S -> KubernetesExporter.render(topology, hasReadToken);
+            case K8S ->
+                KubernetesExporter.render(topology, hasReadToken, KubernetesExporter.readDeployedVolumeSize(file));
             case SYSTEMD -> SystemdExporter.render(topology);
         };
     }

@@ -206,4 +206,26 @@ class DeploymentBundleTest {
                         temp.resolve(SystemdExporter.UNIT_FILE).toString()))
                 .doesNotContain("kvctl@");
     }
+
+    /** Lets systemd evaluate the unit's assertions, with the paths replaced by some that the test controls. */
+    @Test
+    void unitDoesNotStartWithoutItsDiskOrWithADiskAtTheWrongPath() throws Exception {
+        String unit = SystemdExporter.render(exampleTopology()).files().get(SystemdExporter.UNIT_FILE);
+        assertThat(unit).contains("\nRequiresMountsFor=/var/lib/private/kvctl/%i\n");
+        runToolOrSkip("systemd-analyze", "--version");
+        assertThat(passesAssertions(unit, temp)).isTrue();
+        assertThat(passesAssertions(unit, Path.of("/proc"))).isFalse();
+        Files.createFile(temp.resolve("NOT-MOUNTED"));
+        assertThat(passesAssertions(unit, temp)).isFalse();
+    }
+
+    private boolean passesAssertions(String unit, Path linkDirectory) throws IOException, InterruptedException {
+        List<String> command = new ArrayList<>(List.of("systemd-analyze", "condition"));
+        unit.replace("/var/lib/private/kvctl", temp.toString())
+                .replace("/var/lib/kvctl", linkDirectory.toString())
+                .lines()
+                .filter(line -> line.startsWith("Assert"))
+                .forEach(command::add);
+        return new ProcessBuilder(command).start().waitFor() == 0;
+    }
 }

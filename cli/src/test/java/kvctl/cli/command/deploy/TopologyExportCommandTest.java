@@ -123,14 +123,14 @@ class TopologyExportCommandTest {
         Path file = Files.writeString(home.resolve("t.yaml"), text);
         assertThat(exportForSystemd("-f", file.toString(), "--existing")).isEqualTo(Topology.read(file));
         Map<String, String> files =
-                KubernetesExporter.render(Topology.read(file), true).files();
+                KubernetesExporter.render(Topology.read(file), true, "32Gi").files();
         assertThat(files.get("kvctl.yaml"))
                 .contains("replicas: 2", "memory: 1888Mi")
                 .doesNotContain("removed");
         assertThat(files.get("kustomization.yaml")).contains("team-1-key.pem").doesNotContain("namespace");
 
         Topology withGap = Topology.parse("t.yaml", text.replace("  team-1: ", "  team-2: "));
-        assertThatThrownBy(() -> KubernetesExporter.render(withGap, true))
+        assertThatThrownBy(() -> KubernetesExporter.render(withGap, true, "32Gi"))
                 .hasMessageContaining("needs a node named team-1");
     }
 
@@ -222,5 +222,17 @@ class TopologyExportCommandTest {
         assertThat(kv.run(all.toArray(String[]::new))).isEqualTo(ExitCode.USAGE.code());
         assertThat(kv.err()).contains(expectedError);
         assertThat(out).doesNotExist();
+    }
+
+    @Test
+    void newKubernetesClusterGetsItsNamespaceAndAnExistingOneKeepsItsVolumeSize() throws Exception {
+        DeploymentBundle bundle = KubernetesExporter.export(Topology.read(Path.of(LOCAL_TOPOLOGY_FILE)), "shop");
+        assertThat(bundle.nextSteps()).containsSequence("kubectl create namespace shop", "kubectl apply -k DIR");
+        String manifest = bundle.files().get("kvctl.yaml");
+        assertThat(manifest).contains("type: OnDelete", "storage: 32Gi");
+        Path topology = home.resolve("topology.yaml");
+        assertThat(KubernetesExporter.readDeployedVolumeSize(topology)).isEqualTo("10Gi");
+        Files.writeString(home.resolve("kvctl.yaml"), "# storage: 1Gi\r\n" + manifest.replace("32Gi", "'1.5Ti'"));
+        assertThat(KubernetesExporter.readDeployedVolumeSize(topology)).isEqualTo("1.5Ti");
     }
 }
