@@ -8,6 +8,7 @@ import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.ListeningSocket;
 import kvctl.protocol.Placement;
+import kvctl.protocol.RefusalText;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardMapCodec;
 import kvctl.protocol.Tls;
@@ -159,8 +160,7 @@ public record NodeIdentity(
     }
 
     private String peerLostDiskMessage(String peer) {
-        return "%s no longer has the data directory that %s knows, so it may have forgotten votes and writes"
-                .formatted(peer, node.name());
+        return RefusalText.ofUnknownDirectory(peer, node.name());
     }
 
     /**
@@ -190,7 +190,7 @@ public record NodeIdentity(
      */
     public @Nullable String validateHelloReply(HelloReply reply, Topology.Node expected) {
         if (reply instanceof HelloReply.Refused refused) {
-            return "refused: " + refused.message();
+            return RefusalText.BY_PEER + refused.message();
         }
         HelloReply.Accepted accepted = (HelloReply.Accepted) reply;
         if (accepted.clusterId().equals(clusterId)

@@ -674,7 +674,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 }
                 closeReason = problem;
                 reconnectDelayMs = REJECTED_BACKOFF_MS;
-            } else {
+            } else if (reconnectDelayMs != REJECTED_BACKOFF_MS) { // A heartbeat can follow a rejected reply.
                 closeReason = frame instanceof Frame.Failure failure ? failure.message() : "unexpected response";
             }
             ctx.close();

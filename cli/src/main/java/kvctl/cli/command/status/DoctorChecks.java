@@ -33,6 +33,7 @@ import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.MemoryUsage;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.RefusalText;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.SlowNode;
 import kvctl.protocol.Tls;
@@ -247,7 +248,8 @@ final class DoctorChecks {
                                         + formatSuggestedCommand("restart " + name + " --at-once") + " reloads them.");
             } else if (!node.isUp()
                     || diagnosed.condition() == NodeCondition.WIPED
-                    || diagnosed.condition() == NodeCondition.NEW) {
+                    || diagnosed.condition() == NodeCondition.NEW
+                    || diagnosis.hasSupersededDirectory(diagnosed)) {
                 reportCondition(PROBLEM, diagnosis, diagnosed);
             } else if (!samples.containsKey(name)) {
                 addFinding(
@@ -473,10 +475,15 @@ final class DoctorChecks {
         reportSlowNodes(diagnosis, false);
         // A link is also refused if one end has lost its disk or has foreign data, which has already been reported.
         List<String> reported = diagnosis.nodes().stream()
-                .filter(node -> node.condition() == NodeCondition.WIPED || node.condition() == NodeCondition.FOREIGN)
+                .filter(node -> node.condition() == NodeCondition.WIPED
+                        || node.condition() == NodeCondition.FOREIGN
+                        || diagnosis.hasSupersededDirectory(node))
                 .map(NodeDiagnosis::name)
                 .toList();
         for (NodeDiagnosis node : diagnosis.nodes()) {
+            if (diagnosis.hasSupersededDirectory(node)) {
+                continue;
+            }
             HealthSample sample = samples.get(node.name());
             List<Vitals.Link> refused = sample == null || reported.contains(node.name())
                     ? List.of()
@@ -487,7 +494,7 @@ final class DoctorChecks {
                     PROBLEM,
                     node.name(),
                     node.name() + " can't connect to " + link.peer() + ": "
-                            + withFinalPeriod(link.refusal().replaceFirst("^refused: ", "")),
+                            + withFinalPeriod(link.refusal().replaceFirst("^" + RefusalText.BY_PEER, "")),
                     "Compare the certificates, tokens and topologies of both nodes."));
             List<Integer> peers = node.unreachablePeers().stream()
                     .filter(peer -> diagnosis.node(peer).condition() != NodeCondition.CUT_OFF)

@@ -53,7 +53,7 @@ public final class CauseFinder {
                 .filter(node ->
                         !(isSplit && node.condition() == NodeCondition.CUT_OFF && splitting.containsAll(node.causes())))
                 .toList();
-        groupBy(affected, CauseFinder::causeKey).values().forEach(nodes -> causes.add(ofNodes(nodes)));
+        groupBy(affected, this::causeKey).values().forEach(nodes -> causes.add(ofNodes(nodes)));
         diagnosis.otherFaults().forEach(fault -> causes.add(ofFaults(List.of(fault))));
         diagnosis.faults().stream()
                 .map(this::ofEndedPart)
@@ -85,7 +85,9 @@ public final class CauseFinder {
         List<Cause> causes = new ArrayList<>();
         groupBy(
                         nodes,
-                        node -> node.condition() == NodeCondition.UP || node.condition() == NodeCondition.CUT_OFF
+                        node -> node.condition() == NodeCondition.UP
+                                        || node.condition() == NodeCondition.CUT_OFF
+                                                && !diagnosis.hasSupersededDirectory(node)
                                 ? null
                                 : causeKey(node))
                 .values()
@@ -126,12 +128,13 @@ public final class CauseFinder {
                 : Cause.of(DiagnosisText.faultName(fault) + " has ended on " + DiagnosisText.list(names, "and") + ".");
     }
 
-    private static List<Object> causeKey(NodeDiagnosis node) {
+    private List<Object> causeKey(NodeDiagnosis node) {
         return Arrays.asList(
                 node.condition(),
                 node.condition().responds() ? null : node.process(),
                 node.rejectsClient(),
                 node.hasLostData(),
+                diagnosis.hasSupersededDirectory(node) ? node.name() : null,
                 node.causes());
     }
 
@@ -139,6 +142,8 @@ public final class CauseFinder {
         List<Integer> peers = node.unreachablePeers().stream()
                 .filter(peer ->
                         peer > node.nodeId() && diagnosis.network().isBroken(node.nodeId(), peer) && isPeer.test(peer))
+                .filter(peer -> !diagnosis.hasSupersededDirectory(node)
+                        && !diagnosis.hasSupersededDirectory(diagnosis.node(peer)))
                 .toList();
         return peers.isEmpty()
                 ? List.of()
@@ -156,6 +161,9 @@ public final class CauseFinder {
         NodeDiagnosis first = nodes.get(0);
         String state = subjectAndVerb(nodes, "is", "are") + first.condition().word();
         String names = nodes.stream().map(NodeDiagnosis::name).collect(Collectors.joining(" "));
+        if (diagnosis.hasSupersededDirectory(first)) {
+            return ofSupersededDirectory(first);
+        }
         if (!first.causes().isEmpty()) {
             String faults = DiagnosisText.list(
                     first.causes().stream().map(DiagnosisText::faultName).toList(), "and");
@@ -210,6 +218,21 @@ public final class CauseFinder {
                 ? cause.withAdvice("Restart " + first.name() + " with its own data directory, or with an empty one.")
                 : cause.withAdvice("Replacing a node deletes that data.")
                         .withHint(text.command("node replace " + first.name()));
+    }
+
+    /** Advises an empty directory only if every group works without the node, whose data may otherwise be needed. */
+    private Cause ofSupersededDirectory(NodeDiagnosis node) {
+        Cause cause = Cause.of(node.name() + " is refused, because the other nodes know it with another data directory."
+                + " It may have been started once without its disk.");
+        if (diagnosis.groups().stream().anyMatch(group -> group.leaderId() == 0)) {
+            return cause.withAdvice("Keep both directories. Bring back the other nodes, or start " + node.name()
+                    + " with the directory that it used in between.");
+        }
+        return node.process() == null
+                ? cause.withAdvice("Stop " + node.name()
+                        + ", empty its data directory, and start it. It then copies the data from the others.")
+                : cause.withAdvice("Replacing a node deletes its outdated data.")
+                        .withHint(text.command("node replace " + node.name()));
     }
 
     private String describePeers(List<NodeDiagnosis> nodes) {

@@ -25,6 +25,7 @@ import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.PlacementTask;
+import kvctl.protocol.RefusalText;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.SlowNode;
 import kvctl.protocol.Voice;
@@ -374,6 +375,17 @@ public final class Diagnosis {
 
     public DomainDiagnosis domains() {
         return new DomainDiagnosis(this);
+    }
+
+    /**
+     * Returns whether a node is cut off because its peers know it with another data directory. That happens if a node
+     * starts once without its disk, is readmitted with an empty directory, and then gets the disk back.
+     */
+    public boolean hasSupersededDirectory(NodeDiagnosis node) {
+        return node.condition() == NodeCondition.CUT_OFF
+                && reports.get(node.nodeId()).links().stream()
+                        .anyMatch(link ->
+                                link.refusal().endsWith(RefusalText.ofUnknownDirectory(node.name(), link.peer())));
     }
 
     /** Returns the nodes that have stayed much slower than their peers. */

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
 import kvctl.cli.core.diagnosis.Diagnosis;
@@ -330,5 +331,31 @@ final class DoctorCommandTest {
         assertThat(renderFindings(new TestConsole(), OutputFormat.JSON))
                 .startsWith("{\"schema\":\"kvctl/doctor/1\",\"rows\":[")
                 .contains("{\"level\":\"problem\",\"check\":\"folders\",\"node\":\"n1\",");
+    }
+
+    @Test
+    void nodeWhoseOldDiskHasReturnedIsNotBlamedOnTheNetwork() {
+        role = "pre-candidate";
+        links = Stream.of("n2", "n3")
+                .map(peer -> new Vitals.Link(
+                        peer,
+                        false,
+                        "refused: n1 no longer has the data directory that " + peer
+                                + " knows, so it may have forgotten votes and writes"))
+                .toList();
+        assertThat(runChecks())
+                .noneMatch(finding -> finding.check().equals("links"))
+                .filteredOn(finding -> finding.check().equals("nodes"))
+                .singleElement()
+                .satisfies(finding -> {
+                    assertThat(finding.level()).isEqualTo(DoctorFinding.Level.PROBLEM);
+                    assertThat(finding.text()).contains("started once without its disk");
+                    assertThat(finding.advice()).contains("empty its data directory");
+                });
+        hasSingleController = true;
+        assertThat(runChecks())
+                .filteredOn(finding -> finding.check().equals("nodes"))
+                .singleElement()
+                .matches(finding -> finding.advice().startsWith("Keep both directories."));
     }
 }
