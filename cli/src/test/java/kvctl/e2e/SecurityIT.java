@@ -215,6 +215,10 @@ final class SecurityIT {
 
         assertThat(otherUser.run("-c", address, "get", "k").assertExitCode(9).err())
                 .contains("n1 accepts only connections with TLS");
+        await().untilAsserted(() -> {
+            otherUser.run("-c", address, "get", "k").assertExitCode(9);
+            assertThat(kvctl.run("cluster", "logs", "n1").out()).contains("with TLS; remote address 127.0.0.1");
+        });
         String certs = temp.resolve("certs").toString();
         String data = certs + "/data.token";
         String isolate = "expect-error 9 isolate n1";

@@ -6,10 +6,12 @@ import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.lang.reflect.Proxy;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.Certificate;
@@ -18,6 +20,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSession;
 import kvctl.node.certs.CertificateGenerator;
 import kvctl.node.certs.HandshakeCheck;
@@ -213,5 +218,30 @@ final class TlsFilesTest {
         assertThat(generator.listCertificatesSignedByOldCa()).isEmpty();
         run("cp root.pem ca.pem");
         assertHandshakeSucceeds("only the root is trusted");
+    }
+
+    @Test
+    void onlyAVersionMismatchIsReportedAsOne() throws Exception {
+        SSLEngine client = SSLContext.getDefault().createSSLEngine();
+        client.setUseClientMode(true);
+        client.setEnabledProtocols(new String[] {"TLSv1.2"});
+        ByteBuffer hello = ByteBuffer.allocate(1 << 15);
+        client.wrap(ByteBuffer.allocate(0), hello);
+        assertThat(describeRejection(hello.flip())).startsWith("has no version of TLS in common");
+        assertThat(describeRejection(ByteBuffer.wrap(new byte[] {0x16, 3, 3, 0, 4, 99, 0, 0, 0})))
+                .startsWith("did not complete the TLS handshake (");
+        assertThat(Tls.problem(new SSLException("handshake timed out")))
+                .isEqualTo("did not complete the TLS handshake (handshake timed out)");
+    }
+
+    private static String describeRejection(ByteBuffer firstRecord) throws Exception {
+        SSLEngine server = SSLContext.getDefault().createSSLEngine();
+        server.setUseClientMode(false);
+        server.setEnabledProtocols(new String[] {"TLSv1.3"});
+        return Tls.problem(assertThrows(SSLException.class, () -> {
+            server.unwrap(firstRecord, ByteBuffer.allocate(1 << 15));
+            server.getDelegatedTask().run();
+            server.wrap(ByteBuffer.allocate(0), ByteBuffer.allocate(1 << 15));
+        }));
     }
 }

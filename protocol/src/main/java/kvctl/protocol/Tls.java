@@ -317,8 +317,13 @@ public final class Tls {
             return "does not accept this program's certificate or version of TLS ("
                     + lastMessage.substring(lastMessage.indexOf(':') + 2).replace('_', ' ') + ")";
         }
+        if (lastMessage.contains("protocol version")
+                || lastMessage.contains("requested protocol")
+                || lastMessage.contains("No appropriate protocol")) {
+            return "has no version of TLS in common with this program (" + lastMessage + ")";
+        }
         return lastMessage.isEmpty()
                 ? "aborted the TLS handshake"
-                : "has no version of TLS in common with this program (" + lastMessage + ")";
+                : "did not complete the TLS handshake (" + lastMessage + ")";
     }
 }

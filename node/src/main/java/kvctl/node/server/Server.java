@@ -14,6 +14,7 @@ import io.netty.channel.MaxMessagesRecvByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -296,13 +297,14 @@ public final class Server {
                 : new RecordAlignedSslHandler.ReadBufferAllocator(accepted);
         accepted.config().setRecvByteBufAllocator(reads.maxMessagesPerRead(READS_PER_POLL));
         if (self.tls() != null) {
+            String origin = describeOrigin(accepted);
             accepted.pipeline()
                     .addLast(new TlsEnforcer(
                             self.tls(),
                             handshakes,
                             unauthenticatedConnections(),
                             nodeName(),
-                            this::logConnectionRejection));
+                            reason -> logConnectionRejection(reason + origin)));
         }
         accepted.pipeline().addLast(new ProtocolDetector(this, frameTimeoutMs));
     }
@@ -437,10 +439,9 @@ public final class Server {
         }
         boolean isClient = hello.role() == Hello.Role.CLIENT;
         if (rejection != null) {
-            logConnectionRejection(
-                    isClient
-                            ? rejection.message()
-                            : "node " + NodeIdentity.sanitizeName(hello.name()) + ": " + rejection.message());
+            logConnectionRejection((isClient ? "" : "node " + NodeIdentity.sanitizeName(hello.name()) + ": ")
+                    + rejection.message()
+                    + describeOrigin(channel));
             if (self.canPeerRejoinAfterDiskLoss(hello, rejection)) {
                 ControlMessage lost =
                         new ControlMessage.DiskLossReport(hello.nodeId(), hello.incarnation(), self.nodeId());
@@ -471,6 +472,13 @@ public final class Server {
             return null;
         }
         return new HelloReply.Refused(HelloReply.Code.BUSY, reason);
+    }
+
+    /** Names the remote host for the log. The port is omitted, so that the attempts of one host are counted together. */
+    private static String describeOrigin(Channel channel) {
+        return channel.remoteAddress() instanceof InetSocketAddress remote
+                ? "; remote address " + remote.getHostString()
+                : "";
     }
 
     private void logConnectionRejection(String reason) {
