@@ -283,6 +283,7 @@ final class DeploymentIT {
         }
         operator.run("export KVCTL_CLUSTER=db3:7103,db4:7104 KVCTL_TLS=certs KVCTL_TOKENS=certs");
         awaitAllStarted();
+        runScheduledBackup();
         operator.startLoad("db1:7101,db3:7103,db4:7104", "certs", "load");
         assertThat(fetchNodesOfGroups()).hasSize(3).allMatch(nodes -> nodes.contains("n1"));
 
@@ -300,6 +301,23 @@ final class DeploymentIT {
                 .isEqualTo(
                         IntStream.rangeClosed(1, appends).mapToObj(i -> i + ";").collect(Collectors.joining()));
         operator.run("kvctl scan '' --count && kvctl query");
+    }
+
+    /** Runs the manual's crontab line for a remote cluster as cron would, without the operator's variables. */
+    private void runScheduledBackup() throws Exception {
+        String command = Files.readAllLines(Path.of("docs", "backups.md")).stream()
+                .filter(line -> line.startsWith("17 3 * * * ") && line.contains("--tls"))
+                .findFirst()
+                .orElseThrow()
+                .split(" ", 6)[5]
+                .replace("\\%", "%");
+        Files.createDirectory(operator.resolve("backups"));
+        Files.createSymbolicLink(
+                Files.createDirectories(operator.resolve(".local/bin")).resolve("kvctl"), BuildArtifacts.COMMAND);
+        String path = "/usr/bin:/bin:" + Path.of(System.getProperty("java.home"), "bin");
+        assertThat(operator.run("env -i HOME=\"$PWD\" PATH=" + path + " KVCTL_TIMEOUT=60s sh -c '" + command + "'"))
+                .isBlank();
+        assertThat(operator.resolve("backups")).isDirectoryContaining("glob:**/team-*.backup");
     }
 
     /** Returns the nodes of each group, including the controller. */
