@@ -24,7 +24,8 @@ usage: ./install.sh [--prefix DIR] [--library] [--test [--long | --soak]] [--hel
              first installs tmux, zsh, Chromium, Python, Redis, iproute2, HAProxy,
              Node.js and npm if they are missing, and Wine with a Windows JDK if
              it can.
-  --soak     like --long, with more seeds, all variants and the longest tests.
+  --soak     like --long, with new seeds, all variants and the longest tests. It
+             also installs Prometheus.
 END
 }
 
@@ -188,11 +189,15 @@ if [ $tests != short ]; then
   have node || missing="$missing nodejs"
   have npm || missing="$missing npm"
 fi
+if [ $tests = soak ]; then
+  { have prometheus && have promtool; } || missing="$missing prometheus"
+fi
 missing=${missing# }
 
 if [ -n "$missing" ]; then
   if [ "$(uname -s)" = Darwin ]; then
     command='brew install openjdk@17 maven'
+    [ $tests != soak ] || command="$command prometheus"
     [ $tests = short ] || command="$command tmux python3 redis node coreutils; brew install --cask chromium"
     fail "missing: $missing; install them with: $command"
   fi

@@ -66,12 +66,17 @@ tests:
     input_series:
       - { series: 'kvctl_group_nodes{job="kvctl", instance="a", group="g1"}', values: 1 1 stale }
       - { series: 'kvctl_group_nodes{job="kvctl", instance="b", group="g2"}', values: 1x69 stale }
-      - { series: 'up{job="kvctl", instance="a"}', values: 1x80 }
-      - { series: 'up{job="kvctl", instance="b"}', values: 1x69 0x10 }
+      - { series: 'kvctl_shard_map_revision{job="kvctl", instance="a", group="g1"}', values: 1 1 stale }
+      - { series: 'kvctl_shard_map_revision{job="kvctl", instance="a", group="g2"}', values: 1 1 2x200 }
+      - { series: 'kvctl_shard_map_revision{job="kvctl", instance="outdated", group="g1"}', values: 1x200 }
+      - { series: 'up{job="kvctl", instance="a"}', values: 1x200 }
+      - { series: 'up{job="kvctl", instance="b"}', values: 1x69 0x130 }
+      - { series: 'up{job="kvctl", instance="restarted"}', values: 1x5 0x10 1x185 }
     alert_rule_test:
       - { eval_time: 10m, alertname: KvctlGroupIsSilent }
+      - { eval_time: 75m, alertname: KvctlClusterIsDown }
       - { eval_time: 70m, alertname: KvctlNodeIsDown }
-      - eval_time: 75m
+      - eval_time: 190m
         alertname: KvctlGroupIsSilent
         exp_alerts:
           - exp_labels: { severity: critical, job: kvctl, group: g2 }
@@ -275,3 +280,71 @@ tests:
             exp_annotations:
               summary: "kvctl has had an injected fault for an hour."
               description: "'kvctl faults' lists the faults, and 'kvctl heal' removes them."
+
+  - name: The whole cluster stays down for hours
+    interval: 1m
+    input_series:
+      - { series: 'up{job="kvctl", instance="a"}', values: 1 0x200 }
+    alert_rule_test:
+      - eval_time: 190m
+        alertname: KvctlClusterIsDown
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvctl }
+            exp_annotations:
+              summary: "No node of kvctl responds."
+              description: "Start the nodes, or check the network between them and Prometheus."
+
+  - name: One shard stays frozen, and one has been handed over
+    interval: 1m
+    input_series:
+      - { series: 'kvctl_moving_shard{job="kvctl", shard="1", state="frozen"}', values: 1x5 }
+      - { series: 'kvctl_moving_shard{job="kvctl", shard="1", state="receiving"}', values: 1x5 }
+      - { series: 'kvctl_moving_shard{job="kvctl", shard="2", state="frozen"}', values: 1x5 }
+      - { series: 'kvctl_moving_shard{job="kvctl", shard="2", state="serving"}', values: 1x5 }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: KvctlShardIsFrozen
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvctl, shard: "1" }
+            exp_annotations:
+              summary: "Shard 1 is frozen in a migration, so its reads and writes fail."
+              description: "'kvctl doctor' shows what the migration waits for."
+
+  - name: Requests fail briefly during an election, and later persistently
+    interval: 1m
+    input_series:
+      - { series: 'kvctl_requests_total{job="kvctl", kind="put", outcome="ok"}', values: 0+100x20 }
+      - { series: 'kvctl_requests_total{job="kvctl", kind="put", outcome="not_leader"}', values: 0+900x20 }
+      - { series: 'kvctl_requests_total{job="kvctl", kind="put", outcome="busy"}', values: 0 0 90x7 90+20x10 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: KvctlRequestsFail }
+      - eval_time: 18m
+        alertname: KvctlRequestsFail
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvctl }
+            exp_annotations:
+              summary: "More than 5% of the reads and writes of kvctl fail or must be retried."
+              description: "Run 'kvctl doctor'. If it finds nothing, the cluster is overloaded."
+
+  - name: A node and a tenth of the writes are slow
+    interval: 1m
+    input_series:
+      - { series: 'kvctl_node_slow{job="kvctl", instance="a", node="n2", cause="links"}', values: 1x10 }
+      - { series: 'kvctl_request_seconds_bucket{job="kvctl", kind="write", le="1"}', values: 0+90x10 }
+      - { series: 'kvctl_request_seconds_bucket{job="kvctl", kind="write", le="2.5"}', values: 0+100x10 }
+      - { series: 'kvctl_request_seconds_bucket{job="kvctl", kind="write", le="+Inf"}', values: 0+100x10 }
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: KvctlRequestsAreSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvctl, kind: write }
+            exp_annotations:
+              summary: "More than 5% of the writes of kvctl take longer than a second."
+              description: "Run 'kvctl doctor'. If it finds nothing, the cluster is overloaded."
+      - eval_time: 8m
+        alertname: KvctlNodeIsSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvctl, node: n2 }
+            exp_annotations:
+              summary: "n2 responds much more slowly than its peers."
+              description: "Check the machine's network and its load. 'kvctl doctor' shows the measurements."

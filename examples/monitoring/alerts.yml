@@ -20,15 +20,62 @@ groups:
           summary: "{{ $labels.group }} has no leader, so its writes are blocked."
           description: "'kvctl doctor' shows what is missing, and 'kvctl timeline' shows the elections."
 
+      - alert: KvctlClusterIsDown
+        expr: max by (job) (up{job=~"kvctl.*"}) == 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "No node of {{ $labels.job }} responds."
+          description: "Start the nodes, or check the network between them and Prometheus."
+
+      # Only the newest shard map counts, because an older one may contain a group that has left.
       - alert: KvctlGroupIsSilent
         expr: |
-          (max by (job, group) (last_over_time(kvctl_group_nodes[1h])) unless max by (job, group) (kvctl_group_nodes))
-          and on (job) up{job=~"kvctl.*"} == 0
+          (max by (job, group) (kvctl_shard_map_revision) == on (job) group_left max by (job) (kvctl_shard_map_revision))
+          unless on (job, group) kvctl_group_nodes
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: "No node of {{ $labels.group }} responds."
           description: "Start its nodes, or check the network between them and Prometheus."
+
+      # The source keeps its frozen copy after the target has begun to serve the shard.
+      - alert: KvctlShardIsFrozen
+        expr: |
+          max by (job, shard) (kvctl_moving_shard{state="frozen"})
+          unless on (job, shard) kvctl_moving_shard{state="serving"}
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Shard {{ $labels.shard }} is frozen in a migration, so its reads and writes fail."
+          description: "'kvctl doctor' shows what the migration waits for."
+
+      # Nodes count attempts, of which a client may make several. Redirects and invalid requests are not failures.
+      - alert: KvctlRequestsFail
+        expr: |
+          sum by (job) (rate(kvctl_requests_total{kind!~"other|watch", outcome=~"busy|expired|lost_leadership|session_expired|too_old"}[2m]))
+          / sum by (job) (rate(kvctl_requests_total{kind!~"other|watch", outcome!~"not_leader|wrong_group"}[2m])) > 0.05
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "More than 5% of the reads and writes of {{ $labels.job }} fail or must be retried."
+          description: "Run 'kvctl doctor'. If it finds nothing, the cluster is overloaded."
+
+      - alert: KvctlRequestsAreSlow
+        expr: histogram_quantile(0.95, sum by (job, kind, le) (rate(kvctl_request_seconds_bucket[2m]))) > 1
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "More than 5% of the {{ $labels.kind }}s of {{ $labels.job }} take longer than a second."
+          description: "Run 'kvctl doctor'. If it finds nothing, the cluster is overloaded."
+
+      - alert: KvctlNodeIsSlow
+        expr: max by (job, node) (kvctl_node_slow{cause!="disk"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node }} responds much more slowly than its peers."
+          description: "Check the machine's network and its load. 'kvctl doctor' shows the measurements."
 
       - alert: KvctlGroupCannotLoseANode
         expr: max by (job, group) (kvctl_group_can_lose) == 0 and max by (job, group) (kvctl_group_nodes) > 2

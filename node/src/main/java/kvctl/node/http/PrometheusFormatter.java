@@ -3,6 +3,7 @@ package kvctl.node.http;
 import java.math.BigDecimal;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -24,6 +25,7 @@ import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
+import kvctl.protocol.SlowNode;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.protocol.Voice;
@@ -181,7 +183,22 @@ final class PrometheusFormatter {
             gauges(
                     "kvctl_shards",
                     "Shards of the replicas on this node, by state; all but the serving ones are moving.",
-                    PrometheusFormatter::writeShardCounts));
+                    PrometheusFormatter::writeShardCounts),
+            gauges(
+                    "kvctl_moving_shard",
+                    "1 for the state of a moving shard in each group that this node leads.",
+                    PrometheusFormatter::writeMovingShards),
+            gauges(
+                    "kvctl_shard_map_revision",
+                    "Revision of this node's shard map, once for each group that the map contains.",
+                    (s, out) -> s.peerInfo
+                            .map
+                            .groups()
+                            .forEach(group -> out.write(s.peerInfo.map.revision(), "group", group.name()))),
+            gauges(
+                    "kvctl_node_slow",
+                    "1 for each node that this node has found much slower than its peers, by cause.",
+                    PrometheusFormatter::writeSlowNodes));
 
     private final StringBuilder text;
     private final String familyName;
@@ -372,6 +389,35 @@ final class PrometheusFormatter {
         Map<String, Integer> states = new TreeMap<>(Map.of("serving", 0, "copying", 0, "frozen", 0, "receiving", 0));
         snapshot.shards.forEach(shard -> states.merge(shard.state(), 1, Integer::sum));
         states.forEach((state, count) -> out.write(count, "state", state));
+    }
+
+    /** Omits followers, because one that is cut off would report an outdated state for as long as it is. */
+    private static void writeMovingShards(MetricsSnapshot snapshot, PrometheusFormatter out) {
+        for (ShardStatus shard : snapshot.shards) {
+            if (snapshot.peerInfo.map.taker(shard.shardId()) != null) {
+                snapshot.status.replicas().stream()
+                        .filter(replica -> replica.groupId() == shard.groupId() && replica.is(Role.LEADER))
+                        .forEach(leader -> out.write(
+                                1,
+                                "shard",
+                                Integer.toString(shard.shardId()),
+                                "group",
+                                leader.group(),
+                                "state",
+                                shard.state()));
+            }
+        }
+    }
+
+    private static void writeSlowNodes(MetricsSnapshot snapshot, PrometheusFormatter out) {
+        for (SlowNode slow : snapshot.status.slowNodes()) {
+            out.write(
+                    1,
+                    "node",
+                    snapshot.peerInfo.map.nodeName(slow.nodeId()),
+                    "cause",
+                    slow.cause().name().toLowerCase(Locale.ROOT));
+        }
     }
 
     private void writeHistogram(NodeMetrics.LatencyHistogram histogram, String... labels) {

@@ -76,7 +76,8 @@ final class PrometheusFormatterTest {
                 new ShardMap.Group(0, "controller", List.of(1), 0),
                 new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0),
                 new ShardMap.Group(2, "g2", List.of(3), 0));
-        ShardMap map = new ShardMap(1, 1, "demo", new int[] {1}, new int[1], groups, NODES, ShardMap.Steering.FREE);
+        ShardMap map =
+                new ShardMap(1, 1, "demo", new int[] {1, 1}, new int[] {0, 2}, groups, NODES, ShardMap.Steering.FREE);
         List<Vitals.Link> links = List.of(new Vitals.Link("n2", true, ""), new Vitals.Link("n3", false, "refused"));
         return PrometheusFormatter.format(new PrometheusFormatter.MetricsSnapshot(
                 status,
