@@ -35,7 +35,7 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
     <netty.version>4.2.22.Final</netty.version>
-    <jackson.version>2.22.4</jackson.version>
+    <jackson.version>2.23.1</jackson.version>
     <teavm.version>0.16.0</teavm.version>
     <!-- Spotless runs once for all modules, in the root project. -->
     <spotless.skip>true</spotless.skip>
@@ -122,10 +122,12 @@
         </exclusions>
       </dependency>
       <dependency>
-        <!-- The version that Xodus declares. It is pinned so that no test dependency can change what the jar ships. -->
+        <!-- Xodus declares Kotlin 1.6, which is no longer maintained. Newer runtimes execute its classes unchanged. -->
         <groupId>org.jetbrains.kotlin</groupId>
-        <artifactId>kotlin-stdlib</artifactId>
-        <version>1.6.10</version>
+        <artifactId>kotlin-bom</artifactId>
+        <version>2.5.0</version>
+        <type>pom</type>
+        <scope>import</scope>
       </dependency>
       <dependency>
         <groupId>org.slf4j</groupId>
@@ -135,7 +137,7 @@
       <dependency>
         <groupId>ch.qos.logback</groupId>
         <artifactId>logback-classic</artifactId>
-        <version>1.5.38</version>
+        <version>1.6.10</version>
       </dependency>
       <dependency>
         <groupId>info.picocli</groupId>
@@ -151,7 +153,7 @@
         <!-- This bundle already contains org.jline.jansi. Adding org.jline:jansi would duplicate those classes. -->
         <groupId>org.jline</groupId>
         <artifactId>jline</artifactId>
-        <version>3.30.16</version>
+        <version>3.30.17</version>
       </dependency>
       <dependency>
         <groupId>org.teavm</groupId>
@@ -161,7 +163,7 @@
       <dependency>
         <groupId>net.java.dev.jna</groupId>
         <artifactId>jna</artifactId>
-        <version>5.17.0</version>
+        <version>5.19.1</version>
       </dependency>
       <dependency>
         <groupId>com.google.jimfs</groupId>
@@ -207,13 +209,6 @@
         <groupId>io.kubernetes</groupId>
         <artifactId>client-java-api</artifactId>
         <version>27.0.1</version>
-        <exclusions>
-          <!-- Its HTTP client declares a newer Kotlin than Xodus does, but the tests use only the models. -->
-          <exclusion>
-            <groupId>org.jetbrains.kotlin</groupId>
-            <artifactId>kotlin-stdlib</artifactId>
-          </exclusion>
-        </exclusions>
       </dependency>
       <dependency>
         <groupId>redis.clients</groupId>

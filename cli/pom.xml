@@ -174,7 +174,7 @@
                     <exclude>META-INF/*.DSA</exclude>
                     <exclude>META-INF/INDEX.LIST</exclude>
                     <exclude>META-INF/DEPENDENCIES</exclude>
-                    <exclude>META-INF/maven/**</exclude>
+                    <exclude>META-INF/maven/**/pom.xml</exclude>
                     <exclude>META-INF/native-image/**</exclude>
                     <exclude>META-INF/*.kotlin_module</exclude>
                     <exclude>LICENSE*</exclude>
@@ -303,6 +303,26 @@
                   <equals arg1="${commit.result}" arg2="0"/>
                 </condition>
                 <echo file="${project.build.outputDirectory}/kvctl/commit" message="${commit.line}"/>
+              </target>
+            </configuration>
+          </execution>
+          <execution>
+            <!-- Names the bundled libraries for vulnerability scanners. -->
+            <id>libraries</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>run</goal>
+            </goals>
+            <configuration>
+              <target>
+                <delete dir="${project.build.outputDirectory}/META-INF/maven"/>
+                <exec executable="${java.home}/bin/java" failonerror="true">
+                  <arg value="-XX:TieredStopAtLevel=1"/>
+                  <arg file="${project.basedir}/src/main/launcher/LibraryVersions.java"/>
+                  <arg file="${settings.localRepository}"/>
+                  <arg pathref="maven.runtime.classpath"/>
+                  <arg file="${project.build.outputDirectory}"/>
+                </exec>
               </target>
             </configuration>
           </execution>

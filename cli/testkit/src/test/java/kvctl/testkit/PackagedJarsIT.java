@@ -9,6 +9,7 @@ import java.lang.module.ModuleFinder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Properties;
 import java.util.spi.ToolProvider;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
@@ -64,6 +65,23 @@ final class PackagedJarsIT {
         assertThat(packages).allMatch(prefix -> entries.stream().anyMatch(name -> name.startsWith(prefix)));
         assertThat(listValues(index, "Files:"))
                 .allMatch(file -> entries.stream().anyMatch(name -> name.startsWith("META-INF/" + file)));
+    }
+
+    /** Netty ships the file itself, while the build generates it for the others. */
+    @ParameterizedTest
+    @CsvSource({
+        "io.netty, netty-handler",
+        "org.jetbrains.xodus, xodus-environment",
+        "org.jetbrains.kotlin, kotlin-stdlib"
+    })
+    void executableNamesLibraryVersionsForScanners(String group, String artifact) throws IOException {
+        Properties properties = new Properties();
+        try (ZipFile zip = new ZipFile(EXECUTABLE.toFile())) {
+            properties.load(
+                    zip.getInputStream(zip.getEntry("META-INF/maven/" + group + "/" + artifact + "/pom.properties")));
+        }
+        assertThat(properties).containsEntry("groupId", group).containsEntry("artifactId", artifact);
+        assertThat(properties.getProperty("version")).matches("\\d+\\.\\d+.*");
     }
 
     /** Returns the space-separated values of all lines that begin with the label. */
