@@ -6,7 +6,11 @@ permissions:
   contents: write
 
 jobs:
+  soak:
+    uses: ./.github/workflows/soak.yml
+
   file:
+    needs: soak
     runs-on: ubuntu-latest
     timeout-minutes: 120
     steps:

@@ -24,6 +24,13 @@ public record SeedRange(long first, long count) {
                 Long.parseLong(properties.getProperty("kvctl.seeds", Long.toString(defaultCount))));
     }
 
+    /** Returns seeds that no earlier run has tried, and prints them so that the run can be repeated. */
+    public static SeedRange fromClock(long count) {
+        SeedRange range = new SeedRange(System.currentTimeMillis(), count);
+        System.out.println("new seeds: " + range);
+        return range;
+    }
+
     public LongStream seeds() {
         return LongStream.range(first, first + count);
     }

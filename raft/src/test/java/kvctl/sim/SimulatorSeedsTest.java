@@ -86,6 +86,14 @@ class SimulatorSeedsTest {
     }
 
     @Test
+    @Tag("soak")
+    void newSeedsSatisfyAllProperties() throws Exception {
+        SeedRange range = SeedRange.fromClock(DEFAULT_SEED_COUNT);
+        assertSeedsPass("simulator", range, seed -> SeedRun.run(seed, NODES));
+        assertSeedsPass("simulator, members change", range, seed -> SeedRun.runWithMembershipChanges(seed, NODES));
+    }
+
+    @Test
     void sameSeedProducesSameTrace() {
         for (long seed = 5_000; seed < 5_010; seed++) {
             SeedResult first = SeedRun.run(seed, NODES);

@@ -17,6 +17,8 @@ import kvctl.sim.SeedResults;
 import kvctl.storage.common.CodeProbe;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Runs many seeds of the whole-cluster simulation, in which groups join and leave and shards migrate under client load
@@ -59,15 +61,16 @@ class ClusterSeedsTest {
         }
     }
 
-    /** Searches other seeds in every run. A failure prints the command that replays its seed. */
-    @Test
+    /** Searches other seeds in every run, in all combinations of the modes. A failure prints how to replay its seed. */
+    @ParameterizedTest(name = "ring: {0}, zones: {1}")
+    @CsvSource({"false, false, 150", "false, true, 75", "true, false, 50", "true, true, 25"})
     @Tag("soak")
-    void newSeedsSatisfyAllProperties() {
-        SeedRange range = new SeedRange(System.currentTimeMillis(), 300);
-        System.out.println("cluster simulator: " + range);
-        List<SeedResult> outcomes = range.seeds()
-                .mapToObj(seed -> ClusterSimulationRun.RunOptions.of(seed, ClusterSize.RANDOM)
-                        .withTxnWorkload(seed % 5 == 0))
+    void newSeedsSatisfyAllProperties(boolean isRing, boolean hasZones, int seedCount) {
+        ClusterSize size =
+                new ClusterSize(0, 0, isRing ? new Placement(Placement.DEFAULT_VNODES) : Placement.BALANCED, hasZones);
+        List<SeedResult> outcomes = SeedRange.fromClock(seedCount)
+                .seeds()
+                .mapToObj(seed -> ClusterSimulationRun.RunOptions.of(seed, size).withTxnWorkload(seed % 5 == 0))
                 .map(options -> ClusterSimulationRun.run(options, new FaultCoverage()))
                 .toList();
         assertThat(SeedResults.formatFailures(outcomes)).isEmpty();
@@ -107,12 +110,13 @@ class ClusterSeedsTest {
     @Test
     @Tag("ci")
     void clusterIsCorrectWithTheTimerResolutionOfWindows() {
-        List<SeedResult> outcomes = LongStream.rangeClosed(1, 30)
+        SeedRange range = TestSet.IS_SOAK ? SeedRange.fromClock(30) : new SeedRange(1, 10);
+        List<SeedResult> outcomes = range.seeds()
                 .mapToObj(seed -> ClusterSimulationRun.runWithClockResolution(seed, 15_625))
                 .toList();
         assertThat(SeedResults.formatFailures(outcomes)).isEmpty();
         assertThat(outcomes.get(0).traceHash())
-                .isNotEqualTo(ClusterSimulationRun.run(1).traceHash());
+                .isNotEqualTo(ClusterSimulationRun.run(range.first()).traceHash());
     }
 
     @Test

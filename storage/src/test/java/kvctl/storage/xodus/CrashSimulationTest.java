@@ -117,4 +117,12 @@ class CrashSimulationTest {
             assertThat(scaledSimulation.apply(seed)).isEqualTo(scaledSimulation.apply(seed));
         }
     }
+
+    @Test
+    @Tag("soak")
+    void engineMatchesTheModelWithNewSeeds() {
+        SeedRange.fromClock(300)
+                .seeds()
+                .forEach(seed -> assertThat(scaledSimulation.apply(seed)).isNotEmpty());
+    }
 }
