@@ -18,10 +18,12 @@
 
   <modules>
     <module>raft</module>
+    <module>raft/sim</module>
     <module>protocol</module>
     <module>storage</module>
     <module>node/topology</module>
     <module>node</module>
+    <module>node/sim</module>
     <module>cli/cluster</module>
     <module>cli</module>
     <module>cli/testkit</module>
@@ -73,6 +75,16 @@
       <dependency>
         <groupId>kvctl</groupId>
         <artifactId>node</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>kvctl</groupId>
+        <artifactId>raft-sim</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>kvctl</groupId>
+        <artifactId>node-sim</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -130,6 +130,8 @@
               <compileSourceRoots>
                 <root>../raft/src/main/java</root>
                 <root>../raft/src/test/java</root>
+                <root>../raft/sim/src/main/java</root>
+                <root>../raft/sim/src/test/java</root>
                 <root>../protocol/src/main/java</root>
                 <root>../protocol/src/test/java</root>
                 <root>../storage/src/main/java</root>
@@ -138,6 +140,8 @@
                 <root>../cli/cluster/src/main/java</root>
                 <root>../node/src/main/java</root>
                 <root>../node/src/test/java</root>
+                <root>../node/sim/src/main/java</root>
+                <root>../node/sim/src/test/java</root>
                 <root>../cli/src/main/java</root>
                 <root>../cli/src/test/java</root>
                 <root>../cli/testkit/src/test/java</root>

@@ -24,6 +24,10 @@
     </dependency>
     <dependency>
       <groupId>kvctl</groupId>
+      <artifactId>node-sim</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>kvctl</groupId>
       <artifactId>protocol</artifactId>
     </dependency>
     <dependency>
@@ -65,6 +69,13 @@
     <dependency>
       <groupId>kvctl</groupId>
       <artifactId>node</artifactId>
+      <version>${project.version}</version>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>kvctl</groupId>
+      <artifactId>node-sim</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>
       <scope>test</scope>

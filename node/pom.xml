@@ -103,8 +103,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- Tests with real nodes mostly wait for elections and timeouts, while simulated ones are CPU-bound, so five
-             forks run concurrently. -->
+        <!-- Tests with real nodes mostly wait for elections and timeouts, so five forks run concurrently. -->
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <forkCount>5</forkCount>
@@ -119,14 +118,12 @@
         <artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution>
-            <!-- The test jar contains the mutants (deliberate bugs), some of which cli runs in real processes, and the
-                 test utilities that both modules share. -->
+            <!-- The test jar contains the test utilities that later modules share. -->
             <goals>
               <goal>test-jar</goal>
             </goals>
             <configuration>
               <includes>
-                <include>kvctl/node/mutants/**</include>
                 <include>kvctl/node/TestCluster*</include>
                 <include>kvctl/Chromium*</include>
                 <include>kvctl/CpuTimeReport*</include>

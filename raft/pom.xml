@@ -11,7 +11,7 @@
 
   <artifactId>raft</artifactId>
   <name>kvctl raft</name>
-  <description>Raft as a pure state machine, and the simulator that tests it. Depends on the JDK only.</description>
+  <description>Raft as a pure state machine. Depends on the JDK only.</description>
 
   <build>
     <plugins>
@@ -19,8 +19,7 @@
         <artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution>
-            <!-- The test jar contains the helpers for test sets, golden files and seeds, which other modules use,
-                 and the scenarios that their mutation tests run. -->
+            <!-- The test jar contains the helpers for test sets, golden files and seeds, which other modules use. -->
             <goals>
               <goal>test-jar</goal>
             </goals>
@@ -28,9 +27,8 @@
               <includes>
                 <include>kvctl/TestSet*</include>
                 <include>kvctl/GoldenFiles*</include>
-                <include>kvctl/sim/FaultyReplicaTest*</include>
+                <include>kvctl/raft/TestLimits*</include>
                 <include>kvctl/sim/SeedRange*</include>
-                <include>kvctl/sim/SeedResults*</include>
               </includes>
             </configuration>
           </execution>
@@ -38,20 +36,4 @@
       </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <profile>
-      <!-- The C2 compiler pays off with thousands of seeds. With the default number of seeds it doubles the CPU
-           time. -->
-      <id>many-seeds</id>
-      <activation>
-        <property>
-          <name>kvctl.seeds</name>
-        </property>
-      </activation>
-      <properties>
-        <test.compiler>-XX:+TieredCompilation</test.compiler>
-      </properties>
-    </profile>
-  </profiles>
 </project>

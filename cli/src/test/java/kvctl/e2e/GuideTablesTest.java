@@ -19,7 +19,7 @@ final class GuideTablesTest {
 
     @Test
     void eachModuleIsListedWithItsPackages() throws IOException {
-        for (String module : List.of("raft", "storage", "protocol", "node", "cli/cluster", "cli")) {
+        for (String module : List.of("raft", "raft/sim", "storage", "protocol", "node", "cli/cluster", "cli")) {
             String row = readSection("The source tree")
                     .filter(line -> line.startsWith("| [`" + module + "`]"))
                     .findFirst()

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
  * to trigger that bug.
  */
 class ScheduleShrinkerTest {
-    private static final Path ROOT = Path.of("..");
+    private static final Path ROOT = Path.of("..", "..");
     private static final int SEEDS = 40;
 
     /**
