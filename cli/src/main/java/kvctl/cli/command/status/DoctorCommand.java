@@ -84,7 +84,7 @@ public final class DoctorCommand implements Callable<Integer> {
                     "settings",
                     null,
                     changes.message(),
-                    DoctorChecks.hintToSentence(changes.hint())));
+                    DoctorReport.hintToSentence(changes.hint())));
         }
         printFindings(findings);
         long problems = findings.stream()
@@ -109,7 +109,7 @@ public final class DoctorCommand implements Callable<Integer> {
             UserException error = shell.errorReporter().toUserException(e);
             String advice = error.hint() == null
                     ? "Check the nodes' processes and their logs."
-                    : DoctorChecks.hintToSentence(error.hint());
+                    : DoctorReport.hintToSentence(error.hint());
             return DoctorChecks.runOfflineChecks(collectLocalHostInfo(target, List.of()), error.getMessage(), advice);
         }
         long timeoutMs = shell.settings().requestTimeoutMs();

@@ -1,0 +1,337 @@
+package kvctl.cli.command.status;
+
+import static kvctl.cli.command.status.DoctorFinding.Level.OK;
+import static kvctl.cli.command.status.DoctorFinding.Level.PROBLEM;
+import static kvctl.cli.command.status.DoctorFinding.Level.WARNING;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import kvctl.cli.command.status.DoctorChecks.HealthSample;
+import kvctl.cli.command.status.DoctorChecks.LocalDiagnostics;
+import kvctl.cli.core.diagnosis.CauseFinder;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.DomainDiagnosis;
+import kvctl.cli.core.diagnosis.IdleNodes;
+import kvctl.cli.core.diagnosis.NodeDiagnosis;
+import kvctl.cli.core.diagnosis.ShardDiagnosis;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.QuorumLoss;
+import kvctl.cluster.view.WipedNodeDetector;
+import kvctl.node.health.GroupDiagnosis;
+import kvctl.node.health.NodeCondition;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.RefusalText;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Vitals;
+import kvctl.text.Words;
+
+/** Checks whether the nodes, links and groups work, and where the replicas are. */
+record ClusterChecks(DoctorReport report, LocalDiagnostics local, Map<String, HealthSample> samples) {
+
+    void checkNodes(ClusterView view, Diagnosis diagnosis) {
+        report.beginCheck("nodes");
+        for (ClusterView.Node node : view.nodes()) {
+            String name = node.info().name();
+            NodeDiagnosis diagnosed = diagnosis.node(node.info().nodeId());
+            if (local.wiped().contains(name)) {
+                report.addFinding(
+                        PROBLEM,
+                        name,
+                        WipedNodeDetector.dataLossMessage(name),
+                        DoctorReport.hintToSentence(WipedNodeDetector.recoveryHint(name)));
+            } else if (!node.isUp()
+                    && diagnosed.condition() != NodeCondition.FOREIGN
+                    && (diagnosed.process() == null && diagnosed.condition() != NodeCondition.UNKNOWN
+                            || diagnosed.rejectsClient())) {
+                // Only the error tells a wrong address or a rejected certificate from a process that has exited.
+                report.addFinding(
+                        PROBLEM,
+                        name,
+                        name
+                                + (diagnosed.rejectsClient()
+                                        ? " rejects this client"
+                                        : " is " + diagnosed.condition().word())
+                                + ". " + node.problem().getMessage(),
+                        diagnosed.process() == null
+                                ? diagnosed.rejectsClient()
+                                        ? "If its certificate or its tokens were changed, restart it."
+                                        : "Check its process and its log on "
+                                                + node.info().host() + "."
+                                : "If its certificate or its tokens were changed, "
+                                        + report.formatSuggestedCommand("restart " + name + " --at-once")
+                                        + " reloads them.");
+            } else if (!node.isUp()
+                    || diagnosed.condition() == NodeCondition.WIPED
+                    || diagnosed.condition() == NodeCondition.NEW
+                    || diagnosis.hasSupersededDirectory(diagnosed)) {
+                report.reportCondition(PROBLEM, diagnosis, diagnosed);
+            } else if (!samples.containsKey(name)) {
+                report.addFinding(
+                        WARNING,
+                        name,
+                        name + " sent no health report, so most checks skip it.",
+                        "Upgrade it if it runs an older release. Otherwise check its disk and its DNS server.");
+            }
+        }
+        report.addOkResultIfNoFindings(
+                view.upNodeCount() == 1 ? "The node responds." : "All " + view.upNodeCount() + " nodes respond.");
+    }
+
+    void checkGroups(ClusterView view, Diagnosis diagnosis) {
+        report.beginCheck("groups");
+        QuorumLoss lost = view.detectQuorumLoss();
+        if (!lost.hasNoAffectedGroups()) {
+            report.addFinding(
+                    PROBLEM,
+                    null,
+                    lost.describe(),
+                    DoctorReport.hintToSentence(lost.recoveryHint(local.cluster(), local.commandPrefix())));
+        }
+        DiagnosisText text = report.describe(diagnosis);
+        List<GroupDiagnosis> unavailable = diagnosis.groups().stream()
+                .filter(group -> group.state() != GroupDiagnosis.State.AVAILABLE
+                        && !lost.groups().contains(group.name()))
+                .toList();
+        if (!unavailable.isEmpty()) {
+            boolean mayWork = unavailable.stream().allMatch(ClusterChecks::mayAcceptWrites);
+            report.addFinding(
+                    mayWork ? WARNING : PROBLEM,
+                    null,
+                    storesKeys(view.map(), unavailable) ? text.availability() : text.describeUnavailable(unavailable),
+                    adviseOnUnavailableGroups(view, diagnosis, unavailable));
+        }
+        checkMoves(diagnosis, unavailable.isEmpty());
+        // Groups of one or two nodes can never tolerate a failure, so they cause no warning.
+        List<GroupDiagnosis> atRisk = diagnosis.groups().stream()
+                .filter(group -> group.state() == GroupDiagnosis.State.AVAILABLE
+                        && group.margin() == 0
+                        && !group.critical().isEmpty()
+                        && group.members().size() > 2)
+                .toList();
+        if (!atRisk.isEmpty()) {
+            report.addFinding(
+                    WARNING,
+                    null,
+                    unavailable.isEmpty() && lost.hasNoAffectedGroups() && storesKeys(view.map(), atRisk)
+                            ? text.availability()
+                            : DiagnosisText.list(
+                                            atRisk.stream()
+                                                    .map(GroupDiagnosis::name)
+                                                    .toList(),
+                                            "and") + " can't lose another node.",
+                    "Stop no other node until " + report.formatSuggestedCommand("wait healthy") + " succeeds.");
+        }
+        if (lost.hasNoAffectedGroups()
+                && unavailable.isEmpty()
+                && diagnosis.nodes().stream()
+                        .allMatch(node -> node.condition().responds() && node.condition() != NodeCondition.CUT_OFF)
+                && !view.isSettled()) {
+            report.addFinding(
+                    WARNING,
+                    null,
+                    view.unhealthyReason() + ".",
+                    "If this persists, " + report.formatSuggestedCommand("status") + " shows more.");
+        }
+        checkControllerSize(view.map());
+        report.addOkResultIfNoFindings(text.availability());
+    }
+
+    private static boolean mayAcceptWrites(GroupDiagnosis group) {
+        return group.state() == GroupDiagnosis.State.UNKNOWN && group.leaderId() != 0 && !group.waitsForCopy();
+    }
+
+    void checkUnusedReplicas(NodeStatus status, ShardMap map) {
+        report.beginCheck("placement");
+        List<NodeStatus.Replica> unused = new ArrayList<>(status.replicas());
+        unused.removeAll(status.replicasInUse(map));
+        for (NodeStatus.Replica replica : unused) {
+            report.addFinding(
+                    WARNING,
+                    status.name(),
+                    status.name() + " keeps a replica of " + replica.group() + " that the cluster no longer uses.",
+                    "The node deletes it once the group confirms the removal. If former members of the group are"
+                            + " down, start them or remove them from the cluster.");
+        }
+    }
+
+    private static boolean storesKeys(ShardMap map, List<GroupDiagnosis> groups) {
+        return map.isOfPrograms()
+                || groups.stream()
+                        .anyMatch(group ->
+                                !group.isController() && GroupStatusPrinter.countShards(map, group.group()) > 0);
+    }
+
+    /** Reports the moves that are paused or stuck. They are a problem if they keep a shard frozen. */
+    private void checkMoves(Diagnosis diagnosis, boolean includesAvailability) {
+        DiagnosisText text = report.describe(diagnosis);
+        boolean isStuck =
+                diagnosis.shards().stream().anyMatch(shard -> text.causeFinder().findObstacle(shard) != null);
+        boolean isFrozen = diagnosis.shards().stream().anyMatch(ShardDiagnosis::isFrozen);
+        boolean needsUser = isStuck || diagnosis.areMovesPaused();
+        if (needsUser || isFrozen) {
+            report.addFinding(
+                    needsUser && isFrozen ? PROBLEM : WARNING,
+                    null,
+                    isFrozen && includesAvailability
+                            ? text.availability()
+                            : Words.formatCount(diagnosis.map().moves(), "shard") + " can't finish moving.",
+                    text.causeFinder().ofMoves().stream()
+                            .map(cause -> cause.format(" "))
+                            .collect(Collectors.joining("\n")));
+        }
+    }
+
+    private String adviseOnUnavailableGroups(ClusterView view, Diagnosis diagnosis, List<GroupDiagnosis> groups) {
+        DiagnosisText text = report.describe(diagnosis);
+        String remedy = groups.stream().anyMatch(GroupDiagnosis::needsRepair) ? text.remedyHint(groups) : null;
+        QuorumLoss possible = view.detectPossibleQuorumLoss(diagnosis::mayBeLost);
+        if (!possible.hasNoAffectedGroups()
+                && !view.map().isOfPrograms()
+                && view.detectQuorumLoss().hasNoAffectedGroups()
+                && (remedy == null || !local.wiped().isEmpty())) {
+            return DoctorReport.hintToSentence(possible.recoveryHint(local.cluster(), local.commandPrefix()));
+        }
+        if (groups.stream().allMatch(GroupDiagnosis::waitsForCopy)) {
+            return "Bring the missing nodes back, or wait for the copy with "
+                    + report.formatSuggestedCommand("wait writable") + ".";
+        }
+        if (groups.stream().allMatch(group -> group.state() == GroupDiagnosis.State.UNKNOWN)) {
+            return "Resolve the findings on nodes and faults, and run this command again.";
+        }
+        return remedy != null
+                ? remedy
+                : "Bring back the nodes that are missing or cut off. " + report.formatSuggestedCommand("timeline")
+                        + " shows the elections.";
+    }
+
+    /** Warns if the data survives the loss of a disk, but the controller does not. */
+    private void checkControllerSize(ShardMap map) {
+        ShardMap.Group controller = map.group(ShardMap.CONTROLLER);
+        int missing = controller == null
+                ? 0
+                : GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE - controller.nodeIds().size();
+        if (missing > 0
+                && map.groups().stream()
+                        .anyMatch(group -> group.nodeIds().size() >= GroupDiagnosis.MIN_FAULT_TOLERANT_SIZE)) {
+            String nodes = map.nodes().stream()
+                    .filter(node -> !controller.nodeIds().contains(node.nodeId()))
+                    .limit(missing)
+                    .map(ShardMap.Node::name)
+                    .collect(Collectors.joining(" "));
+            report.addFinding(
+                    WARNING,
+                    null,
+                    "The controller has only "
+                            + Words.formatCount(controller.nodeIds().size(), "replica")
+                            + ", so it would not survive the loss of one disk.",
+                    report.formatSuggestedCommand("replica add controller " + nodes) + " gives it three.");
+        }
+    }
+
+    void checkFailureDomains(Diagnosis diagnosis) {
+        report.beginCheck("domains");
+        DomainDiagnosis domains = diagnosis.domains();
+        String sentence = domains.describe();
+        if (sentence != null && domains.survivesAnyLoss()) {
+            report.addFinding(OK, null, sentence, null);
+        } else if (sentence != null) {
+            String remedy = domains.remedy(report.describe(diagnosis));
+            report.addFinding(
+                    WARNING,
+                    null,
+                    sentence,
+                    remedy != null
+                            ? remedy
+                            : report.formatSuggestedCommand("status") + " shows which replicas are missing.");
+        }
+    }
+
+    void checkPlacementTasks(Diagnosis diagnosis) {
+        report.beginCheck("placement");
+        CauseFinder causes = report.describe(diagnosis).causeFinder();
+        causes.ofPlacement(true)
+                .forEach(cause -> report.addFinding(
+                        WARNING, null, cause.fact(), "It continues by itself once that is resolved."));
+        causes.ofPlacement(false).forEach(cause -> report.addFinding(OK, null, cause.fact(), null));
+    }
+
+    /** Warns of nodes that store no data. The commands that use them would wait for a node that does not respond. */
+    void checkIdleNodes(ClusterView view) {
+        report.beginCheck("placement");
+        IdleNodes idle = IdleNodes.of(view.map());
+        if (!idle.names().isEmpty() && view.upNodeCount() == view.nodes().size()) {
+            String commands = idle.commands().stream()
+                    .map(command -> "\n" + local.commandPrefix() + " " + command)
+                    .collect(Collectors.joining());
+            report.addFinding(
+                    WARNING,
+                    null,
+                    idle.description(),
+                    commands.isEmpty() ? null : "To use more of the nodes, run:" + commands);
+        }
+    }
+
+    void checkPeerConnections(Diagnosis diagnosis) {
+        report.beginCheck("links");
+        report.reportSlowNodes(diagnosis, false);
+        // A link is also refused if one end has lost its disk or has foreign data, which has already been reported.
+        List<String> reported = diagnosis.nodes().stream()
+                .filter(node -> node.condition() == NodeCondition.WIPED
+                        || node.condition() == NodeCondition.FOREIGN
+                        || diagnosis.hasSupersededDirectory(node))
+                .map(NodeDiagnosis::name)
+                .toList();
+        for (NodeDiagnosis node : diagnosis.nodes()) {
+            if (diagnosis.hasSupersededDirectory(node)) {
+                continue;
+            }
+            HealthSample sample = samples.get(node.name());
+            List<Vitals.Link> refused = sample == null || reported.contains(node.name())
+                    ? List.of()
+                    : sample.vitals().links().stream()
+                            .filter(link -> !link.refusal().isEmpty() && !reported.contains(link.peer()))
+                            .toList();
+            refused.forEach(link -> report.addFinding(
+                    PROBLEM,
+                    node.name(),
+                    node.name() + " can't connect to " + link.peer() + ": "
+                            + DoctorReport.withFinalPeriod(link.refusal().replaceFirst("^" + RefusalText.BY_PEER, "")),
+                    "Compare the certificates, tokens and topologies of both nodes."));
+            List<Integer> peers = node.unreachablePeers().stream()
+                    .filter(peer -> diagnosis.node(peer).condition() != NodeCondition.CUT_OFF)
+                    .toList();
+            if (node.condition() == NodeCondition.CUT_OFF) {
+                report.reportCondition(WARNING, diagnosis, node);
+            } else if (!peers.isEmpty()) {
+                report.addFinding(
+                        WARNING,
+                        node.name(),
+                        node.name() + " has no connection to "
+                                + report.describe(diagnosis).nodeNames(peers, "and") + ".",
+                        peers.stream().anyMatch(peer -> diagnosis.network().isBroken(node.nodeId(), peer))
+                                ? "Check the network between them, and the addresses in the topology."
+                                : "A fault is the cause: " + report.formatSuggestedCommand("faults") + " lists them.");
+            }
+        }
+        if (reported.isEmpty()) {
+            report.addOkResultIfHealthReportsPass("The nodes that respond reach each other.");
+        }
+    }
+
+    void checkInjectedFaults(Diagnosis diagnosis) {
+        report.beginCheck("faults");
+        List<String> names =
+                diagnosis.faults().stream().map(DiagnosisText::faultName).toList();
+        if (!names.isEmpty()) {
+            report.addFinding(
+                    WARNING,
+                    null,
+                    DiagnosisText.list(names, "and") + (names.size() == 1 ? " is active." : " are active."),
+                    "undo: " + report.describe(diagnosis).command("heal"));
+        }
+        report.addOkResultIfNoFindings("None is active.");
+    }
+}

@@ -1,0 +1,122 @@
+package kvctl.cli.command.status;
+
+import static kvctl.cli.command.status.DoctorFinding.Level.OK;
+import static kvctl.cli.command.status.DoctorFinding.Level.WARNING;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiConsumer;
+import kvctl.cli.command.status.DoctorChecks.HealthSample;
+import kvctl.cli.command.status.DoctorChecks.LocalDiagnostics;
+import kvctl.cli.core.diagnosis.Cause;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.NodeDiagnosis;
+import kvctl.protocol.SlowNode;
+import kvctl.protocol.Vitals;
+import org.jspecify.annotations.Nullable;
+
+/** Collects the findings of the {@link DoctorChecks}, one check after another. */
+final class DoctorReport {
+    private final LocalDiagnostics local;
+    private final Map<String, HealthSample> samples;
+    private final List<DoctorFinding> findings;
+    /** The nodes that sent no health report, so that a passed check says nothing about them. */
+    private final List<String> unchecked;
+
+    private String currentCheck = "";
+
+    DoctorReport(LocalDiagnostics local, Map<String, HealthSample> samples, List<String> unchecked) {
+        this.local = local;
+        this.samples = samples;
+        this.unchecked = unchecked;
+        this.findings = new ArrayList<>();
+    }
+
+    List<DoctorFinding> findings() {
+        return findings;
+    }
+
+    void beginCheck(String name) {
+        currentCheck = name;
+    }
+
+    void addFinding(DoctorFinding.Level level, @Nullable String node, String text, @Nullable String advice) {
+        findings.add(new DoctorFinding(level, currentCheck, node, text, advice));
+    }
+
+    /**
+     * Completes the current health check by recording an OK result with the given text, unless the check has already
+     * reported something.
+     */
+    void addOkResultIfNoFindings(String text) {
+        if (findings.stream().noneMatch(finding -> finding.check().equals(currentCheck))) {
+            boolean isPartial =
+                    !unchecked.isEmpty() && !List.of("nodes", "groups", "links").contains(currentCheck);
+            addFinding(
+                    OK,
+                    null,
+                    isPartial ? text + " Not checked: " + DiagnosisText.list(unchecked, "and") + "." : text,
+                    null);
+        }
+    }
+
+    /**
+     * Records an OK result for the current health check unless the check has already reported something. Does nothing
+     * if no node sent a health report, because the check then had nothing to examine.
+     */
+    void addOkResultIfHealthReportsPass(String text) {
+        if (!samples.isEmpty()) {
+            addOkResultIfNoFindings(text);
+        }
+    }
+
+    void forEachHealthReport(BiConsumer<String, Vitals> action) {
+        samples.forEach((node, sample) -> action.accept(node, sample.vitals()));
+    }
+
+    String formatSuggestedCommand(String args) {
+        return "'" + local.commandPrefix() + " " + args + "'";
+    }
+
+    DiagnosisText describe(Diagnosis diagnosis) {
+        return new DiagnosisText(diagnosis, local.commandPrefix());
+    }
+
+    void reportCondition(DoctorFinding.Level level, Diagnosis diagnosis, NodeDiagnosis node) {
+        Cause cause = describe(diagnosis).causeFinder().ofNodes(List.of(node));
+        String advice = (cause.advice() + "\n" + cause.remedy()).strip();
+        addFinding(level, node.name(), cause.fact(), advice.isEmpty() ? null : advice);
+    }
+
+    void reportSlowNodes(Diagnosis diagnosis, boolean isDiskCheck) {
+        for (int nodeId : diagnosis.slowNodeIds()) {
+            SlowNode slow = diagnosis.findSlowNode(nodeId);
+            if (isDiskCheck == (slow == null || slow.cause() == SlowNode.Cause.DISK)) {
+                addFinding(
+                        WARNING,
+                        diagnosis.map().nodeName(nodeId),
+                        describe(diagnosis).describeSlowNode(nodeId),
+                        isDiskCheck
+                                ? "Check the disk, and what else uses it."
+                                : "Check the machine's network and its load.");
+            }
+        }
+    }
+
+    /**
+     * Converts a hint to a capitalized sentence. A hint that is a command is left unchanged so that it can be copied.
+     */
+    static String hintToSentence(String hint) {
+        if (hint.startsWith("kvctl ")) {
+            return hint;
+        }
+        String capitalized = Character.toUpperCase(hint.charAt(0)) + hint.substring(1);
+        return hint.contains("\n") ? capitalized : withFinalPeriod(capitalized);
+    }
+
+    static String withFinalPeriod(String text) {
+        return text.endsWith(".") ? text : text + ".";
+    }
+}
