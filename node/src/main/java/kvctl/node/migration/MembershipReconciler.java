@@ -35,6 +35,7 @@ public final class MembershipReconciler {
     private final Supplier<ShardMap> map;
     private final Supplier<DesiredMembership> desired;
     private final ControlMessageSender sender;
+    private final LeaderReporter reporter;
     private final MigrationProposalTracker proposals;
     private long nextMs;
 
@@ -57,6 +58,7 @@ public final class MembershipReconciler {
         this.map = map;
         this.desired = desired;
         this.sender = sender;
+        this.reporter = new LeaderReporter(nodeId, raft, sender);
         this.proposals = new MigrationProposalTracker(raft, MigrationLimits.DEFAULT);
     }
 
@@ -96,7 +98,7 @@ public final class MembershipReconciler {
         }
         Members next = current.nextStepToward(replicas.members());
         if (next.equals(current)) {
-            sendToAllNodes(new ControlMessage.MembershipChangeReport(groupId, replicas.requestIndex(), nodeId));
+            reportToController(new ControlMessage.MembershipChangeReport(groupId, replicas.requestIndex(), nodeId));
             return;
         }
         if (replacesVoterByFullNode(current.voterNodeIds(), next.voterNodeIds())) {
@@ -117,20 +119,14 @@ public final class MembershipReconciler {
                                 && localGroups.diskWatermarks().freeSpaceLevelOf(id) == DiskSpaceTracker.Level.NONE);
     }
 
-    /**
-     * Sends a message for the controller to all nodes. While the controller is being moved, it may still run on nodes
-     * that the shard map no longer lists for it.
-     */
-    private void sendToAllNodes(ControlMessage message) {
-        for (ShardMap.Node to : map.get().nodes()) {
-            if (to.nodeId() != nodeId) {
-                sender.send(to.nodeId(), message);
-            } else if (message instanceof ControlMessage.MembershipChangeReport placed) {
+    private void reportToController(ControlMessage message) {
+        reporter.send(map.get(), message, () -> {
+            if (message instanceof ControlMessage.MembershipChangeReport placed) {
                 proposeChangeCompleted(placed);
             } else {
                 proposeNodeReadmission((ControlMessage.DiskLossReport) message);
             }
-        }
+        });
     }
 
     // --- Message handling on the controller's leader ---
@@ -142,23 +138,13 @@ public final class MembershipReconciler {
     public void handleMessage(int from, ControlMessage message, long nowMs) {
         proposals.setCurrentTime(nowMs);
         if (from == nodeId) {
-            sendToAllNodes(message);
+            reportToController(message);
         } else if (message instanceof ControlMessage.MembershipChangeReport placed) {
-            forwardToController(from, placed.tellerId(), placed);
+            reporter.forward(ShardMap.CONTROLLER, from, placed.tellerId(), placed);
             proposeChangeCompleted(placed);
         } else if (message instanceof ControlMessage.DiskLossReport lost) {
-            forwardToController(from, lost.tellerId(), lost);
+            reporter.forward(ShardMap.CONTROLLER, from, lost.tellerId(), lost);
             proposeNodeReadmission(lost);
-        }
-    }
-
-    /**
-     * Forwards a message from its original sender to the controller's leader, which the sender may be unable to reach.
-     */
-    private void forwardToController(int from, int originId, ControlMessage message) {
-        int leaderId = raft.leaderId(ShardMap.CONTROLLER);
-        if (from == originId && leaderId != 0 && leaderId != nodeId && leaderId != from) {
-            sender.send(leaderId, message);
         }
     }
 

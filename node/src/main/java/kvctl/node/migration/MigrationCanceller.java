@@ -31,6 +31,7 @@ final class MigrationCanceller {
     private final MultiRaft raft;
     private final ShardMigrator.LocalReplicas localGroups;
     private final ControlMessageSender sender;
+    private final LeaderReporter reporter;
     private final MigrationProposalTracker proposals;
     private final BackgroundBudget budget;
 
@@ -45,6 +46,7 @@ final class MigrationCanceller {
         this.raft = raft;
         this.localGroups = localGroups;
         this.sender = sender;
+        this.reporter = new LeaderReporter(nodeId, raft, sender);
         this.proposals = proposals;
         this.budget = budget;
     }
@@ -100,14 +102,13 @@ final class MigrationCanceller {
                 .anyMatch(id -> sender.isOutdated(id, Feature.MIGRATION_AMENDMENTS.version(), true));
     }
 
-    /** Notifies all nodes, because a group whose replicas are moving may be led by a node that the map does not list. */
     private void report(StepId step, int toGroupId, ShardMap map) {
         if (!proposals.tryStartStep(step)) {
             return;
         }
         ShardCancellationReport report =
                 new ShardCancellationReport(step.shardId(), step.configNumber(), toGroupId, nodeId);
-        map.nodes().stream().filter(to -> to.nodeId() != nodeId).forEach(to -> sender.send(to.nodeId(), report));
+        reporter.send(map, report, () -> {});
         if (raft.leaderId(toGroupId) == nodeId) {
             handleReport(nodeId, report);
         }
@@ -115,11 +116,8 @@ final class MigrationCanceller {
 
     void handleReport(int from, ShardCancellationReport report) {
         StepId step = new StepId(report.toGroupId(), report.shardId(), report.number());
-        int leaderId = raft.leaderId(step.groupId());
-        if (leaderId != nodeId) {
-            if (from == report.senderId() && leaderId != 0 && leaderId != from) {
-                sender.send(leaderId, report); // The sender may be unable to reach the leader.
-            }
+        if (raft.leaderId(step.groupId()) != nodeId) {
+            reporter.forward(step.groupId(), from, report.senderId(), report);
         } else if (step.groupId() != ShardMap.CONTROLLER) {
             ShardState state =
                     localGroups.stateMachinesByGroup().get(step.groupId()).shardState(step.shardId());

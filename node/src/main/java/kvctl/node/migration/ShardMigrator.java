@@ -8,7 +8,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.ControlMessageSender;
 import kvctl.node.control.CopyPacer;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
@@ -68,7 +67,7 @@ public final class ShardMigrator {
     private final Supplier<ShardMap> map = this::amendedMap;
 
     private final MigrationCanceller canceller;
-    private final ControlMessageSender sender;
+    private final LeaderReporter leaderReporter;
     private final CopyPacer pacer;
     private final MigrationProposalTracker proposals;
     private final MigrationSource source;
@@ -98,7 +97,7 @@ public final class ShardMigrator {
         this.localGroups = localGroups;
         this.machines = localGroups.stateMachinesByGroup();
         this.latestMap = latestMap;
-        this.sender = pacer.sender();
+        this.leaderReporter = new LeaderReporter(nodeId, raft, pacer.sender());
         this.pacer = pacer;
         proposals = new MigrationProposalTracker(raft, limits);
         source = new MigrationSource(nodeId, raft, machines, map, pacer, proposals);
@@ -106,7 +105,7 @@ public final class ShardMigrator {
         target = new MigrationTarget(nodeId, raft, localGroups.diskWatermarks(), proposals, gate, pacer);
         reporter = target.reporter();
 
-        canceller = new MigrationCanceller(nodeId, raft, localGroups, sender, proposals, pacer.budget());
+        canceller = new MigrationCanceller(nodeId, raft, localGroups, pacer.sender(), proposals, pacer.budget());
     }
 
     /**
@@ -262,15 +261,7 @@ public final class ShardMigrator {
         }
         ControlMessage.ShardMigrationReport arrived =
                 new ControlMessage.ShardMigrationReport(shardId, current.number(), nodeId);
-        // Notify all nodes: while the controller is being moved, it may still run on nodes that the shard map no longer
-        // lists for it.
-        for (ShardMap.Node to : current.nodes()) {
-            if (to.nodeId() == nodeId) {
-                handleMigrationCompleted(arrived);
-            } else {
-                sender.send(to.nodeId(), arrived);
-            }
-        }
+        leaderReporter.send(current, arrived, () -> handleMigrationCompleted(arrived));
     }
 
     /**
@@ -303,11 +294,7 @@ public final class ShardMigrator {
         } else if (message instanceof ControlMessage.ShardCancellationReport report) {
             canceller.handleReport(from, report);
         } else if (message instanceof ControlMessage.ShardMigrationReport arrived) {
-            int leaderId = raft.leaderId(ShardMap.CONTROLLER);
-            if (from == arrived.tellerId() && leaderId != 0 && leaderId != nodeId && leaderId != from) {
-                // Forward the message, because its sender may be unable to reach the controller's leader.
-                sender.send(leaderId, arrived);
-            }
+            leaderReporter.forward(ShardMap.CONTROLLER, from, arrived.tellerId(), arrived);
             handleMigrationCompleted(arrived);
         }
     }
