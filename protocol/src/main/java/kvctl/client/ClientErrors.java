@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.StringJoiner;
 import java.util.concurrent.CompletionException;
 import kvctl.protocol.ErrorHint;
+import kvctl.protocol.RefusalText;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
@@ -219,7 +220,7 @@ final class ClientErrors {
         String prefix =
                 call.isPinnedToNode() ? "" : "No replica of shard " + call.shardId + " is as fresh as requested: ";
         // Nodes have no separate code for a replica that has not reached the session's watermark.
-        if (call.lastRejection.endsWith(BEHIND_SESSION) || call.lastRejection.contains(" only at version ")) {
+        if (call.lastRejection.endsWith(BEHIND_SESSION) || call.lastRejection.contains(RefusalText.ONLY_AT_VERSION)) {
             String node = call.lastRejection.substring(0, call.lastRejection.indexOf(": "));
             String message = prefix + node
                     + " is behind what this session has already written or read. Even a stale read sees the session's own writes. "

@@ -557,7 +557,7 @@ final class ConnectionManager {
         boolean mayLeave = hello.map() != null && ownNodes < nodesNeededToStay;
         if (!mayLeave || !endpoints.contains(linksByAddress.get(node.dialedAddress))) {
             node.link.close();
-            onDisconnected(node, Transport.Closed.LOST, describeNamesake());
+            onDisconnected(node, Transport.Closed.LOST, describeNamesake(), true);
             if (mayLeave) {
                 connectIdleEndpoints();
             }
@@ -596,7 +596,7 @@ final class ConnectionManager {
     }
 
     private String describeNamesake() {
-        return NodeLink.FOREIGN_PROBLEM + " that is also called '" + clusterId + "'";
+        return "belongs to another cluster that is also called '" + clusterId + "'";
     }
 
     /** Returns how many nodes are known to belong to the same cluster as a foreign node, including that node. */
@@ -715,11 +715,16 @@ final class ConnectionManager {
     }
 
     private void onDisconnected(NodeLink node, Transport.Closed kind, String reason) {
+        onDisconnected(node, kind, reason, false);
+    }
+
+    private void onDisconnected(NodeLink node, Transport.Closed kind, String reason, boolean isForeign) {
         boolean wasConnecting = node.state == NodeLink.State.CONNECTING;
         node.markDisconnected();
         node.lastFailureMs = transport.nowMs();
         node.problem = reason;
         node.problemKind = kind;
+        node.wasClosedAsForeign = isForeign;
         health.onConnectionFailed(node, this);
         if (kind != Transport.Closed.SILENT) {
             // Clear the node's unresponsive mark: it applied to the old connection, and a new one may work immediately.

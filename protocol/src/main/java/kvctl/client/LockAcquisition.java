@@ -4,7 +4,9 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import kvctl.protocol.ErrorHint;
 import kvctl.protocol.KeyEvent;
 import org.jspecify.annotations.Nullable;
 
@@ -147,9 +149,10 @@ final class LockAcquisition {
     private void awaitRelease(Result read) {
         if (scheduler.nowMs() >= deadlineMs) {
             abort(KvException.notAppliedError(
-                    KvException.Code.CONFLICT,
-                    "The lock '" + ClientErrors.formatKey(key) + "' is held by '"
-                            + ClientErrors.formatKey(read.value(), MAX_DISPLAYED_HOLDER_LENGTH) + "'."));
+                            KvException.Code.CONFLICT,
+                            "The lock '" + ClientErrors.formatKey(key) + "' is held by '"
+                                    + ClientErrors.formatKey(read.value(), MAX_DISPLAYED_HOLDER_LENGTH) + "'.")
+                    .withHint(new ErrorHint(ErrorHint.Kind.WAIT_FOR_HOLDER, null, List.of())));
             return;
         }
         watch = client.watch(KeyEvent.Scope.KEY, key, Long.toString(read.version()));

@@ -18,8 +18,6 @@ final class NodeLink {
         OPEN
     }
 
-    static final String FOREIGN_PROBLEM = "belongs to another cluster";
-
     final String address;
 
     /** A loopback address that may be a tunnel to the node and is tried first, or null if there is none. */
@@ -86,6 +84,7 @@ final class NodeLink {
     String problem;
 
     Transport.@Nullable Closed problemKind;
+    boolean wasClosedAsForeign;
 
     NodeLink(String address) {
         this.address = address;
@@ -117,7 +116,7 @@ final class NodeLink {
 
     /** Returns whether the last connection was closed because the node reported another cluster's lifetime id. */
     boolean isForeign() {
-        return problemKind == Transport.Closed.LOST && problem != null && problem.startsWith(FOREIGN_PROBLEM);
+        return problem != null && wasClosedAsForeign;
     }
 
     boolean hasFailedRecently(long nowMs) {

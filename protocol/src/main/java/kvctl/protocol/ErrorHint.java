@@ -22,6 +22,8 @@ public record ErrorHint(Kind kind, @Nullable String subject, List<String> lines)
         USE_OTHER_CLIENT,
         /** Examine a node that has the data of another cluster with the same name. */
         CHECK_FOREIGN_NODE,
+        /** Wait longer for a lock that another client holds. */
+        WAIT_FOR_HOLDER,
         /** Advice that suits every command. */
         OTHER
     }

@@ -11,6 +11,9 @@ public final class RefusalText {
     /** Precedes a peer's own words in {@link Vitals.Link#refusal}. */
     public static final String BY_PEER = "refused: ";
 
+    /** Occurs in every refusal for a missing or insufficient token, and in no other refusal with the same code. */
+    public static final String TOKEN = "token";
+
     private RefusalText() {}
 
     /** Returns the reason why a node refuses a peer that it knows with another data directory. */

@@ -7,13 +7,13 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Consumer;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.placement.LatencyComparison;
 import kvctl.node.placement.LatencyMonitor;
 import kvctl.node.placement.LeaderScore;
 import kvctl.node.placement.NodeLoad;
+import kvctl.node.placement.PlacementLog;
 import kvctl.node.placement.TakeoverBackoff;
 import kvctl.protocol.Feature;
 import kvctl.protocol.PlacementTask;
@@ -69,7 +69,7 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
     private final Map<Integer, Integer> lastLeaderIds = new TreeMap<>();
     private final Map<Integer, TakeoverBackoff> backoffs = new TreeMap<>();
     private final boolean movesLeaders;
-    private Consumer<String> log = message -> {};
+    private PlacementLog log = message -> {};
     private @Nullable LatencyMonitor monitor;
     private LatencyComparison comparison = LatencyComparison.EMPTY;
     private long roundMs;
@@ -93,7 +93,7 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
         monitor = roundMs == 0 ? null : new LatencyMonitor(nodeId, roundMs, load, this, sender);
     }
 
-    void setLog(Consumer<String> newLog) {
+    void setLog(PlacementLog newLog) {
         log = newLog;
     }
 
@@ -212,7 +212,7 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
         SlowNode slow = leaders.findSlowNode(nodeId);
         if (wasSlow != (slow != null)) {
             String name = leaders.nodeName(nodeId);
-            log.accept(wasSlow ? name + " is no longer slower than its peers" : slow.describe(name));
+            log.log(wasSlow ? name + " is no longer slower than its peers" : slow.describe(name));
         }
     }
 
@@ -248,7 +248,7 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
         } else if (score.hasFasterMajority() && nowMs >= challenge.nextRequestMs) {
             challenge.isIgnoring = true;
             raft.observer().onLeaderIgnored(groupId, leaderId);
-            log.accept(leaders.nodeName(nodeId) + " ignores " + leaders.nodeName(leaderId) + ", which has not handed "
+            log.log(leaders.nodeName(nodeId) + " ignores " + leaders.nodeName(leaderId) + ", which has not handed "
                     + leaders.groupName(groupId) + " over, so that another leader is elected");
         }
         return challenge;
@@ -261,9 +261,11 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
         if (!challenge.hasRequested) {
             String leader = leaders.nodeName(challenge.leaderId);
             SlowNode slow = leaders.findSlowNode(challenge.leaderId);
-            log.accept(leaders.nodeName(nodeId) + " asks " + leader + " to hand " + leaders.groupName(status.groupId())
-                    + " over, because "
-                    + (slow == null ? leader + " has a slow or broken link" : slow.describe(leader)));
+            log.logHandover(
+                    new PlacementLog.Handover(status.groupId(), challenge.leaderId, nodeId, true),
+                    leaders.nodeName(nodeId) + " asks " + leader + " to hand " + leaders.groupName(status.groupId())
+                            + " over, because "
+                            + (slow == null ? leader + " has a slow or broken link" : slow.describe(leader)));
         }
         challenge.hasRequested = true;
         challenge.nextRequestMs = nowMs + timeoutMs;

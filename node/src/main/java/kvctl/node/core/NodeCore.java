@@ -3,7 +3,6 @@ package kvctl.node.core;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator.SplittableGenerator;
 import kvctl.node.control.BackgroundBudget;
@@ -23,6 +22,7 @@ import kvctl.node.migration.MembershipReconciler;
 import kvctl.node.migration.MigrationLimits;
 import kvctl.node.migration.ShardMigrator;
 import kvctl.node.placement.NodeLoad;
+import kvctl.node.placement.PlacementLog;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Feature;
 import kvctl.protocol.NodeSight;
@@ -308,7 +308,7 @@ public final class NodeCore {
     }
 
     /** Sets the receiver of the messages that describe each automatic action and its reason. */
-    public void setPlacementLog(Consumer<String> log) {
+    public void setPlacementLog(PlacementLog log) {
         placement.setLog(log);
         challenger.setLog(log);
     }

@@ -12,6 +12,7 @@ import kvctl.node.controller.Controller;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.placement.LinkMonitor;
 import kvctl.node.placement.NodeLoad;
+import kvctl.node.placement.PlacementLog;
 import kvctl.node.placement.PlacementManager;
 import kvctl.protocol.Change;
 import kvctl.protocol.Feature;
@@ -48,7 +49,7 @@ final class PlacementAgent implements PlacementManager.Host {
     private final NodeLoad load;
     private final LeaderChallenger challenger;
     private long intervalMs = PlacementManager.POLL_INTERVAL_MS;
-    private Consumer<String> log = message -> {};
+    private PlacementLog log = message -> {};
     private @Nullable PlacementManager manager;
     private Map<Integer, Integer> attempts = Map.of();
     private long nowMs;
@@ -83,7 +84,7 @@ final class PlacementAgent implements PlacementManager.Host {
         intervalMs = newIntervalMs;
     }
 
-    void setLog(Consumer<String> newLog) {
+    void setLog(PlacementLog newLog) {
         log = newLog;
     }
 
@@ -151,8 +152,8 @@ final class PlacementAgent implements PlacementManager.Host {
     }
 
     @Override
-    public void log(String message) {
-        log.accept(message);
+    public PlacementLog placementLog() {
+        return log;
     }
 
     // --- Messages ---

@@ -45,7 +45,7 @@ public final class PlacementManager {
          */
         boolean propose(Change change, long expectedNumber);
 
-        void log(String message);
+        PlacementLog placementLog();
     }
 
     private record PendingTransfer(Transfer transfer, long deadlineMs) {}
@@ -168,7 +168,7 @@ public final class PlacementManager {
                         .noneMatch(old ->
                                 old.groupId() == task.groupId() && old.reason().equals(task.reason()));
                 if (task.isOverdue() && isNew && !task.reason().isEmpty()) {
-                    host.log(group.name() + " is " + task.activity() + ", because " + task.reason());
+                    host.placementLog().log(group.name() + " is " + task.activity() + ", because " + task.reason());
                 }
                 takeStep(map, group, leaders.get(group.groupId()), decision.step());
             }
@@ -184,13 +184,15 @@ public final class PlacementManager {
             copies.track(leader, replace.targetId());
             backoff.recordAction(replace.targetId());
             backoff.recordFailure(replace.replacedId(), nowMs);
-            host.log("the replica of " + group.name() + " on " + map.nodeName(replace.replacedId()) + " moves to "
-                    + map.nodeName(replace.targetId()));
+            host.placementLog()
+                    .log("the replica of " + group.name() + " on " + map.nodeName(replace.replacedId()) + " moves to "
+                            + map.nodeName(replace.targetId()));
         } else if (step instanceof ReplacementPlanner.Undo undo && place(map, group, undo.nodeIds())) {
             copies.recordUndo(group.groupId());
             backoff.recordFailure(undo.targetId(), nowMs);
-            host.log("the copy of " + group.name() + " to " + map.nodeName(undo.targetId())
-                    + " is abandoned, because it makes no progress");
+            host.placementLog()
+                    .log("the copy of " + group.name() + " to " + map.nodeName(undo.targetId())
+                            + " is abandoned, because it makes no progress");
         } else if (step instanceof ReplacementPlanner.HandOver handOver && pending == null) {
             startTransfer(map, leader, handOver.transfer(), "so that a lost replica can be replaced");
         }
@@ -209,8 +211,9 @@ public final class PlacementManager {
         } else if (nowMs >= pending.deadlineMs()) {
             pending = null;
             backoff.recordFailure(transfer.toNodeId(), nowMs);
-            host.log(map.nodeName(transfer.toNodeId()) + " has not taken over from "
-                    + map.nodeName(transfer.fromNodeId()) + " in time");
+            host.placementLog()
+                    .log(map.nodeName(transfer.toNodeId()) + " has not taken over from "
+                            + map.nodeName(transfer.fromNodeId()) + " in time");
         } else {
             poll(transfer.fromNodeId());
             poll(transfer.toNodeId());
@@ -242,9 +245,14 @@ public final class PlacementManager {
         pending = new PendingTransfer(transfer, nowMs + TRANSFER_TIMEOUT_INTERVALS * intervalMs);
         balancedAtMs = nowMs;
         backoff.recordAction(transfer.toNodeId());
-        host.log(map.nodeName(transfer.fromNodeId()) + " hands "
-                + map.group(transfer.groupId()).name() + " over to " + map.nodeName(transfer.toNodeId()) + " "
-                + reason);
+        host.placementLog()
+                .logHandover(
+                        new PlacementLog.Handover(
+                                transfer.groupId(), transfer.fromNodeId(), transfer.toNodeId(), false),
+                        map.nodeName(transfer.fromNodeId()) + " hands "
+                                + map.group(transfer.groupId()).name() + " over to " + map.nodeName(transfer.toNodeId())
+                                + " "
+                                + reason);
         send(
                 transfer.fromNodeId(),
                 new ControlMessage.LeadershipTransferRequest(

@@ -21,7 +21,7 @@ public final class SeedRun {
      */
     private static final long CONVERGENCE_LIMIT_MS = 30_000;
 
-    private static final String RERUN_COMMAND = "mvn -pl raft test -Dtest=SimulatorSeedsTest -Dkvctl.seed=";
+    private static final String RERUN_COMMAND = ".ci/test raft/sim SimulatorSeedsTest -Dkvctl.seed=";
 
     private final long seed;
     private final RandomizedRunConfig swarm;

@@ -18,6 +18,7 @@ import kvctl.cluster.platform.CommandTree;
 import kvctl.cluster.platform.Platform;
 import kvctl.cluster.view.Time;
 import kvctl.protocol.DurationFormat;
+import kvctl.protocol.ErrorHint;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -134,7 +135,7 @@ public final class LockCommand implements Callable<Integer> {
     private boolean isSkippedQuietly(KvLock lock) {
         Throwable failure = lock.acquired().handle((ignored, thrown) -> thrown).join();
         return failure != null
-                && KvClient.failure(failure).getMessage().contains("' is held by '")
+                && KvClient.failure(failure).structuredHint().kind() == ErrorHint.Kind.WAIT_FOR_HOLDER
                 && waitMs != null
                 && waitMs == 0
                 && shell.settings().isQuiet()

@@ -39,7 +39,7 @@ public record ClientHints(Predicate<String> hasOption, String repeat) {
                                 ? "to see the old data, become another client with 'client at " + hint.subject()
                                         + "' and read again; 'client anywhere' returns to this session"
                                 : SEE_STATUS;
-                    case CHECK_FOREIGN_NODE, OTHER -> lines.get(0);
+                    case CHECK_FOREIGN_NODE, WAIT_FOR_HOLDER, OTHER -> lines.get(0);
                 });
         return String.join("\n", lines);
     }

@@ -31,6 +31,7 @@ import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.RefusalText;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -180,7 +181,7 @@ public final class SystemUnderTest implements AutoCloseable {
             client.await(request.apply(client));
         } catch (KvException e) {
             // Any other failure is for the workload to observe.
-            if (e.code() == KvException.Code.FORBIDDEN && e.getMessage().contains("token")) {
+            if (e.code() == KvException.Code.FORBIDDEN && e.getMessage().contains(RefusalText.TOKEN)) {
                 throw e;
             }
         }

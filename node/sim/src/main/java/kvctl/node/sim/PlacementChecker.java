@@ -7,9 +7,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.random.RandomGenerator;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import kvctl.node.control.DiskSpaceTracker;
+import kvctl.node.placement.PlacementLog;
 import kvctl.node.sim.PlacementOracle.Service;
 import kvctl.protocol.ShardMap;
 
@@ -19,7 +18,7 @@ import kvctl.protocol.ShardMap;
  * repairs finish, and that a recurring fault soon causes no more actions. It then removes the faults, after which the
  * cluster must become balanced and stay idle.
  */
-final class PlacementChecker {
+final class PlacementChecker implements PlacementLog {
     static final int POLL_INTERVAL_MS = 50;
     static final int REPLACE_AFTER_MS = 12 * POLL_INTERVAL_MS;
 
@@ -38,8 +37,6 @@ final class PlacementChecker {
     private static final int MAX_TRIALS_PER_LINK = 2 * 2 * 7;
 
     private static final int IDLE_RECURRENCES = 2;
-    private static final Pattern TRANSFER = Pattern.compile("n(\\d+) hands (\\w+) over to n(\\d+)");
-    private static final Pattern CHALLENGE = Pattern.compile("n(\\d+) asks n(\\d+) to hand (\\w+) over");
 
     /** An action whose effect has not been judged yet, with the service of its group before it. */
     private record Action(int groupId, long startUs, Service before) {}
@@ -68,7 +65,7 @@ final class PlacementChecker {
         this.random = cluster.simulation().newRandom("placement");
         this.faults = new LastingFaultInjector(cluster, random);
         this.oracle = new PlacementOracle(cluster, faults);
-        cluster.enableAutomaticPlacement(POLL_INTERVAL_MS, this::onDecision);
+        cluster.enableAutomaticPlacement(POLL_INTERVAL_MS, this);
     }
 
     long decisionCount() {
@@ -185,28 +182,29 @@ final class PlacementChecker {
 
     // --- The actions ---
 
-    private void onDecision(String message) {
+    @Override
+    public void log(String message) {
         decisionCount++;
         lastDecision = message;
         cluster.simulation().trace().addComment(nowUs(), () -> message);
-        Matcher transfer = TRANSFER.matcher(message);
-        Matcher challenge = CHALLENGE.matcher(message);
-        if (lastMap != null && transfer.lookingAt()) {
-            int leaderId = Integer.parseInt(transfer.group(1));
-            int groupId = lastMap.group(transfer.group(2)).groupId();
-            SimServer leader = cluster.server(leaderId);
-            checkHarmless(
-                    !hasStarted || !leader.isUp() || !leader.core().isLeadershipPinned(groupId),
-                    "a pinned leader has moved");
-            int targetId = Integer.parseInt(transfer.group(3));
-            checkHarmless(
-                    nowMs() - slowSinceMs.getOrDefault(targetId, nowMs()) < REACTION_MS,
-                    "a slow node has been given a leadership");
-            onAction(groupId, leaderId, targetId);
-        } else if (lastMap != null && challenge.lookingAt()) {
-            int groupId = lastMap.group(challenge.group(3)).groupId();
-            onAction(groupId, Integer.parseInt(challenge.group(2)), Integer.parseInt(challenge.group(1)));
+    }
+
+    @Override
+    public void logHandover(Handover handover, String message) {
+        log(message);
+        if (lastMap == null) {
+            return;
         }
+        if (!handover.isTakeover()) {
+            SimServer leader = cluster.server(handover.leaderId());
+            checkHarmless(
+                    !hasStarted || !leader.isUp() || !leader.core().isLeadershipPinned(handover.groupId()),
+                    "a pinned leader has moved");
+            checkHarmless(
+                    nowMs() - slowSinceMs.getOrDefault(handover.successorId(), nowMs()) < REACTION_MS,
+                    "a slow node has been given a leadership");
+        }
+        onAction(handover.groupId(), handover.leaderId(), handover.successorId());
     }
 
     private void onReplicasPlaced() {

@@ -21,6 +21,7 @@ import kvctl.node.core.NodeCore;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.node.migration.MigrationLimits;
+import kvctl.node.placement.PlacementLog;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Response;
@@ -313,7 +314,7 @@ public final class SimKvCluster {
      * @param intervalMs the interval between polls, of which all other delays are multiples
      * @param log receives the description of each action
      */
-    public SimKvCluster enableAutomaticPlacement(long intervalMs, Consumer<String> log) {
+    public SimKvCluster enableAutomaticPlacement(long intervalMs, PlacementLog log) {
         servers.values().forEach(server -> server.enableAutomaticPlacement(intervalMs, log));
         return this;
     }

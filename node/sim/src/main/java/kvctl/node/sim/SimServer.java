@@ -8,7 +8,6 @@ import java.util.SortedMap;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
 import kvctl.node.auth.KnownPeers;
@@ -22,6 +21,7 @@ import kvctl.node.loop.IterationDriver;
 import kvctl.node.loop.NodeEventLog;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.placement.LatencyMonitor;
+import kvctl.node.placement.PlacementLog;
 import kvctl.node.placement.PlacementManager;
 import kvctl.node.topology.InitialLayout;
 import kvctl.node.topology.Topology;
@@ -138,7 +138,7 @@ public final class SimServer extends SimProcess {
     private long minSyncMs;
     private long placementIntervalMs;
     private long latencyRoundMs;
-    private Consumer<String> placementLog = message -> {};
+    private PlacementLog placementLog = message -> {};
 
     SimServer(
             Topology topology,
@@ -205,7 +205,7 @@ public final class SimServer extends SimProcess {
     }
 
     /** Turns automatic placement on from the next start; see {@link SimKvCluster#enableAutomaticPlacement}. */
-    void enableAutomaticPlacement(long intervalMs, Consumer<String> log) {
+    void enableAutomaticPlacement(long intervalMs, PlacementLog log) {
         placementIntervalMs = intervalMs;
         placementLog = log;
         enableLeaderChallenges(Math.max(
