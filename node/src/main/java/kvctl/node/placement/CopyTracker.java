@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Measures the progress of the replicas that are being copied, for a repair or for a user. Progress is a higher
  * snapshot offset, or a higher match index with a smaller lag, than the copy has had before. A copy that keeps starting
- * over, or that never gains on the leader, therefore makes none.
+ * over, or that never gains on the leader, therefore makes none. The lag is ignored for the entries that existed when
+ * the copy began, because it counts entries, and the old ones may be much larger than the new ones.
  */
 final class CopyTracker {
     /** A copy is stalled after this many poll intervals without progress. */
@@ -39,6 +40,9 @@ final class CopyTracker {
         private boolean isPending;
         private Leader leader;
         private long matchIndex;
+        /** The leader's commit index when the copy was first measured. */
+        private long backlogEndIndex;
+
         private long minLag = Long.MAX_VALUE;
         private long snapshotOffset;
         private int restartCount;
@@ -82,7 +86,11 @@ final class CopyTracker {
         }
 
         private boolean recordProgress(LearnerProgress progress) {
-            boolean hasGained = progress.matchIndex() > matchIndex && progress.lag() < minLag;
+            if (backlogEndIndex == 0) {
+                backlogEndIndex = progress.matchIndex() + progress.lag();
+            }
+            boolean hasGained =
+                    progress.matchIndex() > matchIndex && (matchIndex < backlogEndIndex || progress.lag() < minLag);
             boolean hasNewChunks = progress.snapshotOffset() > snapshotOffset;
             if (hasGained) {
                 matchIndex = progress.matchIndex();

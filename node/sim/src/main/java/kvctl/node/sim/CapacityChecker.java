@@ -61,6 +61,10 @@ final class CapacityChecker {
         return cluster;
     }
 
+    List<String> decisions() {
+        return decisions;
+    }
+
     private long nowMs() {
         return cluster.simulation().nowUs() / 1000;
     }

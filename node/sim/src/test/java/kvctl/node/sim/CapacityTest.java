@@ -33,4 +33,14 @@ class CapacityTest {
     void M18_leadershipDoesNotAlternateBetweenTwoSites() {
         assertThat(ClusterSimulationRun.run(860).violation()).isNull();
     }
+
+    /** New small entries arrive faster than the old large ones are copied, so the lag grows although the copy gains. */
+    @Test
+    void M18_copyOfLargeEntriesDoesNotCountAsStalled() {
+        CapacityChecker checker = new CapacityChecker(
+                new Simulation(2),
+                new CapacityScenario(Job.LOG_CATCH_UP, List.of(0, 0, 1, 0), 3, 0, 120, 125_000, 10_000, 2));
+        checker.run();
+        assertThat(checker.decisions()).noneMatch(decision -> decision.contains("makes no progress"));
+    }
 }
