@@ -30,6 +30,9 @@ final class PlacementChecker implements PlacementLog {
 
     private static final int TIMEOUT_MS = 20_000;
 
+    /** The longest wait before a node that has failed repeatedly gets a leadership again. */
+    private static final int MAX_BACKOFF_MS = 640 * POLL_INTERVAL_MS;
+
     /** Each node may be tried in this many recurrences of a fault. */
     private static final int MAX_TRIALS_PER_NODE = 3;
 
@@ -52,6 +55,7 @@ final class PlacementChecker implements PlacementLog {
     private final Set<Integer> everSilentIds = new TreeSet<>();
     private List<LastingFault> injected = List.of();
     private boolean hasStarted;
+    private boolean hasRecurred;
     private ShardMap lastMap;
     private long decisionCount;
     private long actionCount;
@@ -136,6 +140,7 @@ final class PlacementChecker implements PlacementLog {
     }
 
     private void repeatFaultUntilIdle() {
+        hasRecurred = true;
         int activeMs = POLL_INTERVAL_MS * (random.nextBoolean() ? 9 : 20);
         int inactiveMs = POLL_INTERVAL_MS * (random.nextBoolean() ? 18 : 30);
         boolean isOnLink = faults.all().stream().anyMatch(fault -> fault.kind().isOnLink());
@@ -160,7 +165,8 @@ final class PlacementChecker implements PlacementLog {
             runFor(POLL_INTERVAL_MS);
             boolean isActing = nowMs() - Math.max(startMs, lastActionMs) < QUIET_MS;
             problem = isActing ? "the cluster keeps acting" : oracle.findProblem();
-            checkSettled(problem == null || nowMs() - startMs < TIMEOUT_MS, problem);
+            checkSettled(
+                    problem == null || nowMs() - startMs < TIMEOUT_MS + (hasRecurred ? MAX_BACKOFF_MS : 0), problem);
         } while (problem != null);
     }
 
