@@ -131,6 +131,11 @@
             <groupId>org.apache.commons</groupId>
             <artifactId>commons-compress</artifactId>
           </exclusion>
+          <!-- It contains no classes, only metadata for the Kotlin compiler. -->
+          <exclusion>
+            <groupId>org.jetbrains.kotlin</groupId>
+            <artifactId>kotlin-stdlib-common</artifactId>
+          </exclusion>
         </exclusions>
       </dependency>
       <dependency>

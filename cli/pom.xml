@@ -205,6 +205,7 @@
                     <exclude>META-INF/services/org/jline/terminal/provider/**</exclude>
                     <exclude>org/jline/builtins/ssh/**</exclude>
                     <exclude>org/jline/builtins/telnet/**</exclude>
+                    <exclude>META-INF/maven/org.jline/jline-remote-*/**</exclude>
                   </excludes>
                 </filter>
                 <filter>
