@@ -22,8 +22,8 @@ usage: ./install.sh [--prefix DIR] [--library] [--test [--long | --soak]] [--hel
              processes; does not install kvctl.
   --long     with --test: runs the static checks and all tests that CI runs, and
              first installs tmux, zsh, Chromium, Python, Redis, iproute2, HAProxy,
-             Node.js and npm if they are missing, and Wine with a Windows JDK if
-             it can.
+             strace, Node.js and npm if they are missing, and Wine with a Windows
+             JDK if it can.
   --soak     like --long, with new seeds, all variants and the longest tests. It
              also installs Prometheus.
 END
@@ -178,19 +178,9 @@ advise_without_root() {
 missing=
 find_jdk || missing="$missing jdk"
 have mvn || missing="$missing maven"
-if [ $tests != short ]; then
-  have tmux || missing="$missing tmux"
-  [ "$(uname -s)" != Linux ] || have ip || [ -x /usr/sbin/ip ] || missing="$missing iproute2"
-  [ "$(uname -s)" != Linux ] || have haproxy || [ -x /usr/sbin/haproxy ] || missing="$missing haproxy"
-  have zsh || missing="$missing zsh"
-  have python3 || missing="$missing python3"
-  have redis-server || missing="$missing redis"
-  have chromium || have chromium-browser || have google-chrome || missing="$missing chromium"
-  have node || missing="$missing nodejs"
-  have npm || missing="$missing npm"
-fi
-if [ $tests = soak ]; then
-  { have prometheus && have promtool; } || missing="$missing prometheus"
+if [ "$mode" = test ]; then
+  . .ci/test-sets.sh
+  find_missing_test_programs
 fi
 missing=${missing# }
 
@@ -216,64 +206,7 @@ if [ -n "$missing" ]; then
   have mvn || fail "no mvn on PATH, even after installing maven"
 fi
 
-# Prints Maven's output. For the short set, prints only a line for each module.
-show_progress() {
-  while IFS= read -r line; do
-    case $tests$line in
-      ci* | soak*) printf '%s\n' "$line" ;;
-      *'] Building kvctl '[a-z]*)
-        module=${line#*Building kvctl }
-        info "building and testing ${module%% *}"
-        ;;
-    esac
-  done
-}
-
-# Runs the tests with the given options for Maven, and exits after a summary.
-run_tests() {
-  log=target/test.log
-  mkdir -p target
-  rm -rf $log.passed ./*/target/*-reports ./*/*/target/*-reports
-  start=$(date +%s)
-  { mvn -B verify "$@" 2>&1 && : >$log.passed; } | tee $log | show_progress
-  seconds=$(($(date +%s) - start))
-  # Each test run ends with a line such as "[INFO] Tests run: 9, Failures: 0, Errors: 0, Skipped: 1".
-  counts=$(awk '/^\[[A-Z]+\] Tests run: .*Skipped: [0-9]+$/ { all += $4; failed += $6 + $8; skipped += $10 }
-    END { printf "%d tests passed, %d failed and %d were skipped", all - failed - skipped, failed, skipped }' $log)
-  summary="$counts in $((seconds / 60)) min $((seconds % 60)) s; the output is in $log"
-  if [ $tests != short ]; then
-    info "the slowest test classes:"
-    awk '/Tests run: .* -- in / { time[$NF] += $13 } END { for (name in time) printf "%6d s  %s\n", time[name], name }' $log |
-      sort -rn | head -n 20
-  fi
-  # Maven logs an error for each failure that it ignores, including a test process that crashes.
-  if [ ! -e $log.passed ] || grep -qE '^\[ERROR\] (Tests run:|There .*(fail|fork)|Crashed tests)' $log; then
-    # The message of a failed test continues on lines without a log level. Maven's launcher uses none either.
-    awk '/^\[ERROR\] (Failures|Errors):/ { results = 1 } /^\[[A-Z]+\] Tests run:/ { results = 0 }
-      /^\[/ { lines = 0 } results && NF && lines++ < 10 { print; found = 1 } END { exit !found }' $log >$log.failures ||
-      { grep -E '^\[(ERROR|FATAL)\] .' $log || cat $log; } | sed '/Failed to execute goal/q' | tail -n 20 >$log.failures
-    head -n 100 $log.failures | cut -c 1-300 >&2
-    fail "the build failed: $summary"
-  fi
-  info "$summary"
-  exit 0
-}
-
-install_wine() {
-  [ "$(uname -sm)" = 'Linux x86_64' ] && .ci/fetch-windows-jdk || return 1
-  missing='wine wine64'
-  have wine || { have apt-get && find_root_command && apt_install; }
-}
-
-if [ $tests != short ]; then
-  install_wine || info "skipping the tests under Wine, which need x86-64 Linux, Wine and micromamba"
-  .ci/check-js
-  .ci/check --all
-  # Maven continues after failed tests, so that all modules report theirs.
-  run_tests -Dkvctl.tests=$tests -Dmaven.test.failure.ignore
-elif [ "$mode" = test ]; then
-  run_tests -Dmaven.javadoc.skip -pl cli -am
-fi
+[ "$mode" != test ] || run_test_set
 
 if [ "$mode" = library ]; then
   info "building (the first build downloads dependencies and may take a few minutes)"

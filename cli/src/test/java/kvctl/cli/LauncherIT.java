@@ -541,8 +541,11 @@ final class LauncherIT {
                 "--test");
     }
 
-    /** Copies the launcher script to where a copy of {@code install.sh} expects it, and rewrites its list of JDKs. */
+    /** Copies the scripts that a copy of {@code install.sh} reads, and rewrites the launcher's list of JDKs. */
     private Path copyLauncherForInstallScript(String regex, String replacement) throws IOException {
+        Files.write(
+                Files.createDirectories(home.resolve(".ci")).resolve("test-sets.sh"),
+                Files.readAllBytes(Path.of("../.ci/test-sets.sh")));
         Path source = Path.of("src/main/launcher/kvctl.sh");
         Path copy = home.resolve("cli").resolve(source);
         Files.createDirectories(copy.getParent());
