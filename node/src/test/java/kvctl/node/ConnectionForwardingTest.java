@@ -112,6 +112,13 @@ class ConnectionForwardingTest {
                     .isEqualTo("n2");
             assertThat(firstReply(cluster, helloTo(99))).isInstanceOf(HelloReply.Refused.class);
             try (RawClient client = connectToN1(cluster, helloTo(1))) {
+                HelloReply.Accepted n1 = (HelloReply.Accepted) firstReply(cluster, helloTo(1));
+                Hello peer =
+                        Hello.ofPeer(n1.clusterId(), 1, "n1", n1.incarnation()).withForwardTo(1);
+                assertThat(firstReply(cluster, peer))
+                        .isInstanceOfSatisfying(
+                                Frame.Failure.class,
+                                failure -> assertThat(failure.message()).contains("cannot be forwarded"));
                 cluster.stop(1);
                 assertThat(client.readToEnd()).isEmpty();
             }

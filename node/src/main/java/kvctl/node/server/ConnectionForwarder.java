@@ -94,12 +94,16 @@ final class ConnectionForwarder {
         pipeline.addLast(createWriteTimeout(), new Pipe(client), new FrameEncoder());
         String decoder = client.pipeline().context(FrameDecoder.class).name();
         client.pipeline().addBefore(decoder, null, createWriteTimeout()).addBefore(decoder, null, new Pipe(upstream));
-        boolean maySendToken = self.maySendTokenTo((InetSocketAddress) upstream.remoteAddress());
-        // Injected faults apply to the second hop only for a co-located client. Other clients must be able to heal
-        // them.
+        upstream.writeAndFlush(createUpstreamHello(self, hello, (InetSocketAddress) upstream.remoteAddress()));
+    }
+
+    /** Returns the hello for the second hop. It omits the token if another user may be listening at the target. */
+    static Hello createUpstreamHello(NodeIdentity self, Hello hello, InetSocketAddress target) {
+        // Injected faults apply to the second hop only for a co-located client, so that others can heal them.
         int colocatedNodeId = hello.at() == 0 ? 0 : self.nodeId();
-        upstream.writeAndFlush(
-                hello.withForwardTo(0).placedAt(colocatedNodeId).withToken(maySendToken ? hello.token() : ""));
+        return hello.withForwardTo(0)
+                .placedAt(colocatedNodeId)
+                .withToken(self.maySendTokenTo(target) ? hello.token() : "");
     }
 
     private WriteTimeoutHandler createWriteTimeout() {

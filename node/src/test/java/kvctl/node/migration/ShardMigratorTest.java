@@ -2,6 +2,7 @@ package kvctl.node.migration;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.SplittableRandom;
@@ -9,6 +10,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
 import kvctl.node.control.BackgroundBudget;
+import kvctl.node.control.ControlMessage;
 import kvctl.node.control.CopyPacer;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
@@ -153,5 +155,42 @@ class ShardMigratorTest {
             runIteration();
         }
         return raft.logBytes();
+    }
+
+    /** A target that has not begun the migration may still do so, so its source must stay frozen. */
+    @Test
+    void G16_targetReportsADiscardOnlyForTheConfigurationThatItHasApplied() {
+        KvStateMachine target = new KvStateMachine(
+                2,
+                storage.groupTables(2),
+                new TreeSet<>(),
+                new WatchEventBuffer(0),
+                () -> 0,
+                CoreLimits.MAX_SESSIONS_PER_SHARD);
+        List<ControlMessage> sent = new ArrayList<>();
+        MigrationCanceller canceller = new MigrationCanceller(
+                2,
+                raft,
+                new SingleLocalGroup(),
+                (to, message) -> sent.add(message),
+                new MigrationProposalTracker(raft, MigrationLimits.DEFAULT),
+                new BackgroundBudget(() -> 0));
+        long applied = target.shardState(0).configNumber();
+        List<ShardMap.Node> nodes = List.of(new ShardMap.Node(1, "n1", "a", 1));
+        for (long number : List.of(applied + 1, applied)) {
+            canceller.cancelMigrations(
+                    2,
+                    target,
+                    new ShardMap(
+                            1,
+                            number,
+                            "id",
+                            new int[] {GROUP},
+                            new int[] {2},
+                            map.groups(),
+                            nodes,
+                            ShardMap.Steering.FREE));
+        }
+        assertThat(sent).containsExactly(new ControlMessage.ShardCancellationReport(0, applied, GROUP, 2));
     }
 }

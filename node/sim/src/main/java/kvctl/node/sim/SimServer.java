@@ -139,6 +139,7 @@ public final class SimServer extends SimProcess {
     private long placementIntervalMs;
     private long latencyRoundMs;
     private PlacementLog placementLog = message -> {};
+    private int oldestPeerVersion = Integer.MAX_VALUE;
 
     SimServer(
             Topology topology,
@@ -202,6 +203,11 @@ public final class SimServer extends SimProcess {
     /** Makes each sync take at least the given time. */
     void setMinSyncMs(long ms) {
         minSyncMs = ms;
+    }
+
+    /** Makes this node act as if one of its peers ran a release with the given protocol version. */
+    void setOldestPeerVersion(int version) {
+        oldestPeerVersion = version;
     }
 
     /** Turns automatic placement on from the next start; see {@link SimKvCluster#enableAutomaticPlacement}. */
@@ -688,6 +694,11 @@ public final class SimServer extends SimProcess {
         @Override
         public boolean isConnected(int nodeId) {
             return isNetworkIntactTo(nodeId);
+        }
+
+        @Override
+        public @Nullable String findOutdatedNode(int version, boolean connectedOnly) {
+            return oldestPeerVersion < version ? "a peer" : null;
         }
 
         @Override
