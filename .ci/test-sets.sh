@@ -3,7 +3,7 @@
 
 # Adds the programs that the test set needs to $missing.
 find_missing_test_programs() {
-  if [ $tests != short ]; then
+  if [ "$tests" != short ]; then
     have tmux || missing="$missing tmux"
     [ "$(uname -s)" != Linux ] || have ip || [ -x /usr/sbin/ip ] || missing="$missing iproute2"
     [ "$(uname -s)" != Linux ] || have haproxy || [ -x /usr/sbin/haproxy ] || missing="$missing haproxy"
@@ -15,7 +15,7 @@ find_missing_test_programs() {
     have node || missing="$missing nodejs"
     have npm || missing="$missing npm"
   fi
-  if [ $tests = soak ]; then
+  if [ "$tests" = soak ]; then
     { have prometheus && have promtool; } || missing="$missing prometheus"
   fi
 }
@@ -45,7 +45,7 @@ run_tests() {
   counts=$(awk '/^\[[A-Z]+\] Tests run: .*Skipped: [0-9]+$/ { all += $4; failed += $6 + $8; skipped += $10 }
     END { printf "%d tests passed, %d failed and %d were skipped", all - failed - skipped, failed, skipped }' $log)
   summary="$counts in $((seconds / 60)) min $((seconds % 60)) s; the output is in $log"
-  if [ $tests != short ]; then
+  if [ "$tests" != short ]; then
     info "the slowest test classes:"
     awk '/Tests run: .* -- in / { time[$NF] += $13 } END { for (name in time) printf "%6d s  %s\n", time[name], name }' $log |
       sort -rn | head -n 20
@@ -70,12 +70,12 @@ install_wine() {
 }
 
 run_test_set() {
-  if [ $tests != short ]; then
+  if [ "$tests" != short ]; then
     install_wine || info "skipping the tests under Wine, which need x86-64 Linux, Wine and micromamba"
     .ci/check-js
     .ci/check --all
     # Maven continues after failed tests, so that all modules report theirs.
-    run_tests -Dkvctl.tests=$tests -Dmaven.test.failure.ignore
+    run_tests -Dkvctl.tests="$tests" -Dmaven.test.failure.ignore
   else
     run_tests -Dmaven.javadoc.skip -pl cli -am
   fi

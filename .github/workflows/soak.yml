@@ -25,3 +25,12 @@ jobs:
           path: |
             target/test.log
             **/target/*-reports/*.txt
+
+  path-with-space:
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          path: My Courses
+      - run: '"My Courses/install.sh" --test'

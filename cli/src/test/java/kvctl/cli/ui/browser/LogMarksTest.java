@@ -46,7 +46,7 @@ class LogMarksTest {
 
     @Test
     void everyMarkComesTrue() {
-        long[] seeds = SeedRange.fromProperties(System.getProperties(), TestSet.IS_SHORT ? 100 : 2_000)
+        long[] seeds = SeedRange.fromProperties(System.getProperties(), TestSet.IS_SOAK ? 2_000 : 100)
                 .seeds()
                 .toArray();
         for (long seed : seeds) {
