@@ -165,7 +165,7 @@ final class DeploymentIT {
 
     /** The restarts also complete the first step of a rotation of the tokens and of the certificate authority. */
     private void upgrade() throws Exception {
-        operator.run(fromManual(OPERATIONS, "kvctl backup before-upgrade.backup"));
+        operator.run(fromManual("upgrading.md", "kvctl backup before-upgrade.backup"));
         for (SystemdHost machine : members.values()) {
             machine.install(BuildArtifacts.COMMAND, "/usr/local/bin");
         }

@@ -146,7 +146,7 @@ final class FlockComparisonIT {
                 .as("kvctl: %s", row)
                 .isEqualTo(row.kvctlOutput());
         if (!row.flockOutput().equals(row.kvctlOutput())) {
-            assertThat(Files.readAllLines(Path.of("docs/data.md")))
+            assertThat(Files.readAllLines(Path.of("docs/locks.md")))
                     .as("the manual's table")
                     .anyMatch(line -> line.startsWith("| " + row.topic() + " |"));
         }

@@ -85,7 +85,7 @@ final class LockIT {
 
     @Test
     void javaLockExcludesCommandAndRecipeOfManual() throws Exception {
-        String recipe = Files.readAllLines(Path.of("docs/data.md")).stream()
+        String recipe = Files.readAllLines(Path.of("docs/locks.md")).stream()
                 .filter(line -> line.startsWith("token=$(kvctl cas"))
                 .findFirst()
                 .orElseThrow();

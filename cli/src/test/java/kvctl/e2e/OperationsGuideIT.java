@@ -47,7 +47,10 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("soak")
 @Timeout(value = 60, unit = TimeUnit.MINUTES)
 final class OperationsGuideIT {
-    static final String GUIDE_PATH = "cli/docs/operations.md";
+    private static final String GUIDE_PATH = "cli/docs/operations.md";
+
+    /** The pages whose commands this test runs. */
+    static final List<String> PAGES = List.of(GUIDE_PATH, "cli/docs/upgrading.md", "cli/docs/credentials.md");
 
     private static final String OLD_COMMIT = "28bc628d";
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
@@ -76,11 +79,14 @@ final class OperationsGuideIT {
                 bin.resolve("kvctl"),
                 StandardCopyOption.COPY_ATTRIBUTES);
         Files.copy(BuildArtifacts.COMMAND, home.resolve("kvctl.new"));
-        MarkdownPage page = MarkdownPage.loadAll(ROOT).stream()
-                .filter(each -> each.file().equals(GUIDE_PATH))
-                .findFirst()
-                .orElseThrow();
-        blocks = new ArrayDeque<>(page.commandBlocks());
+        Map<String, MarkdownPage> pages = new TreeMap<>();
+        MarkdownPage.loadAll(ROOT).forEach(each -> pages.put(each.file(), each));
+        MarkdownPage page = pages.get(GUIDE_PATH);
+        // The upgrade follows the start of the cluster, and the rotations follow the backup.
+        List<MarkdownPage.CommandBlock> ordered = new ArrayList<>(page.commandBlocks());
+        ordered.addAll(3, pages.get(PAGES.get(2)).commandBlocks());
+        ordered.addAll(1, pages.get(PAGES.get(1)).commandBlocks());
+        blocks = new ArrayDeque<>(ordered);
         for (MarkdownPage.SampleFile sample : page.sampleFiles()) {
             Files.writeString(home.resolve(sample.name()), sample.text().replace("7101", "" + kvctl.basePort()));
         }

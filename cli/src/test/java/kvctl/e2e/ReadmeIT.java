@@ -266,9 +266,8 @@ final class ReadmeIT {
         String only = System.getProperty("kvctl.page", ".*");
         return pages.stream()
                 .filter(page -> page.file().matches(only))
-                .filter(page -> !page.file()
-                        // Skip the operations guide, which needs an older release and running clients.
-                        .equals(OperationsGuideIT.GUIDE_PATH))
+                // Skip the pages that need an older release and running clients.
+                .filter(page -> !OperationsGuideIT.PAGES.contains(page.file()))
                 .filter(page -> page.commandBlocks().stream()
                         .anyMatch(block -> !adaptCommandsForTest(block.lines()).isEmpty()))
                 .sorted(Comparator.comparing(page -> !page.equals(pages.get(0)) && modifiesCluster(page)))

@@ -32,7 +32,7 @@ public enum ExitCode {
             "refused: not confirmed and no --yes (which 'delete --prefix' needs only on a terminal), or"
                     + " the token or certificate is not accepted"),
     /** An expectation was not met, such as an assertion in a script. */
-    EXPECTATION(10, "an expectation or a verify case failed, or doctor found a problem"),
+    EXPECTATION(10, "an expectation or a verify case failed, doctor found a problem, or --max-wait elapsed"),
     /** A consistency check found that the recorded history violates a guarantee. */
     VIOLATED(11, "the client history violates a guarantee (check, verify)"),
     /**

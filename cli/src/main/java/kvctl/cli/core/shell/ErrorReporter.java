@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Converts exceptions to a one-line message, a hint and an exit code, as specified under "Exit codes" in
- * {@code cli/docs/scripts.md}.
+ * {@code cli/docs/output.md}.
  */
 public final class ErrorReporter {
     private static final String HINT_LABEL = "hint: ";
