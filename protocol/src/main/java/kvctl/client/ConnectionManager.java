@@ -10,6 +10,7 @@ import kvctl.protocol.Feature;
 import kvctl.protocol.Frame;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Op;
+import kvctl.protocol.RefusalText;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -710,6 +711,9 @@ final class ConnectionManager {
         node.lastResponseMs = transport.nowMs();
         node.suspectUntilMs = Long.MIN_VALUE;
         node.problem = null;
+        boolean isQueueFull = response instanceof Response.Refused refused
+                && refused.message().endsWith(RefusalText.QUEUE_FULL);
+        node.queueFullSinceMs = isQueueFull ? Math.min(node.queueFullSinceMs, node.lastResponseMs) : Long.MAX_VALUE;
         health.onNodeResponded(node);
         listener.onResponse(node, correlationId, response);
     }

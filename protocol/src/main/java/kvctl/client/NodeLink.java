@@ -58,6 +58,10 @@ final class NodeLink {
     long lastAcceptedMs = Long.MIN_VALUE;
 
     long lastResponseMs = Long.MIN_VALUE;
+
+    /** The time since which the node has refused every request because its queue is full, or the maximum value. */
+    long queueFullSinceMs = Long.MAX_VALUE;
+
     long lastFailureMs = Long.MIN_VALUE;
 
     /** The time at which an attempt to connect last failed, unless a later one has succeeded. */

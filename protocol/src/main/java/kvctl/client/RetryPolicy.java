@@ -91,9 +91,12 @@ final class RetryPolicy {
                 long durationMs = nowMs - attempt.sentMs;
                 boolean isCostlyToRepeat =
                         call.largeBytes > 0 || call.isWrite && durationMs >= config.failoverTimeoutMs();
-                yield isCostlyToRepeat && FlowController.isTooLateToSend(call, durationMs, nowMs)
-                        ? Action.GIVE_UP
-                        : Action.BACK_OFF;
+                if (isCostlyToRepeat && FlowController.isTooLateToSend(call, durationMs, nowMs)) {
+                    yield Action.GIVE_UP;
+                }
+                // A node whose loop is stalled does not notice that it has been replaced (HAZARDS M17).
+                boolean mayBeStalled = attempt.node.queueFullSinceMs <= nowMs - config.failoverTimeoutMs();
+                yield mayBeStalled ? Action.FORGET_LEADER : Action.BACK_OFF;
             }
         };
     }

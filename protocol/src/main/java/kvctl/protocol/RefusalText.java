@@ -14,6 +14,9 @@ public final class RefusalText {
     /** Occurs in every refusal for a missing or insufficient token, and in no other refusal with the same code. */
     public static final String TOKEN = "token";
 
+    /** Ends the refusal of a request that has not reached the node's loop, which may therefore be stalled. */
+    public static final String QUEUE_FULL = " has too many waiting requests.";
+
     private RefusalText() {}
 
     /** Returns the reason why a node refuses a peer that it knows with another data directory. */

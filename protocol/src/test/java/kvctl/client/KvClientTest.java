@@ -351,6 +351,17 @@ class KvClientTest {
         gets.subList(0, 5).forEach(net::awaitResult);
     }
 
+    /** The network threads of a node whose loop is stuck on its disk still refuse requests at once. */
+    @Test
+    void M17_clientLeavesAStalledLeaderWhoseQueueIsFull() {
+        net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
+        cluster.leaderId = 2;
+        cluster.interceptor = (nodeId, request) ->
+                nodeId == 1 ? new Response.Refused(Response.Code.BUSY, "n1 has too many waiting requests.", 0) : null;
+        net.awaitResult(client.putAsync(utf8("k"), utf8("2")));
+        assertThat(net.awaitResult(client.getAsync(utf8("k"))).value()).isEqualTo(utf8("2"));
+    }
+
     @Test
     void A4_retriesToBusyNodeBackOff() {
         cluster.interceptor = (nodeId, request) -> new Response.Refused(Response.Code.BUSY, "too many proposals", 0);

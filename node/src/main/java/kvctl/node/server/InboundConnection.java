@@ -27,6 +27,7 @@ import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.ProtocolException;
+import kvctl.protocol.RefusalText;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
@@ -293,7 +294,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         }
         MemoryReservation reservation = mayWait ? MemoryReservation.EMPTY : tryHoldMemory(received.bytes());
         if (reservation == null) {
-            rejectAsBusy(id, server.nodeName() + " has too many waiting requests.");
+            rejectAsBusy(id, server.nodeName() + RefusalText.QUEUE_FULL);
             return;
         }
         PendingRequest pending = new PendingRequest(
@@ -302,7 +303,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         if (!server.inbox().offer(pending)) {
             inFlight.decrementAndGet();
             reservation.release();
-            rejectAsBusy(id, server.nodeName() + " has too many waiting requests.");
+            rejectAsBusy(id, server.nodeName() + RefusalText.QUEUE_FULL);
         }
     }
 

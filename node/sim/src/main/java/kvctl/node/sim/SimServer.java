@@ -27,6 +27,7 @@ import kvctl.node.topology.InitialLayout;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.NodeSight;
+import kvctl.protocol.RefusalText;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -91,7 +92,7 @@ public final class SimServer extends SimProcess {
     private static final int LOOKUPS_PER_PREEMPTION = 8;
 
     private static final Response INBOX_FULL =
-            new Response.Refused(Response.Code.BUSY, "The node has too many waiting requests.", 0);
+            new Response.Refused(Response.Code.BUSY, "The node" + RefusalText.QUEUE_FULL, 0);
 
     private final SimLimits limits;
     private final PacketSender sender;
