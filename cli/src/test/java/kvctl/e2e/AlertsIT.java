@@ -130,7 +130,8 @@ final class AlertsIT {
         assertVerdictAndAlert("mend", false);
         for (MigrationPhase phase : MigrationPhase.values()) {
             runCommands("move 0 g1 --wait; migrate pause --at " + phase.word() + "; move 0 g2 --no-wait");
-            assertEventually(() -> assertThat(kvctl.run("migrations").out()).contains("\t" + phase.word() + "\t"));
+            assertEventually(
+                    () -> assertThat(kvctl.run("migrations", "--phases").out()).contains("\t" + phase.word() + "\t"));
             assertVerdictAndAlert("query", phase == MigrationPhase.FREEZE);
             assertVerdictAndAlert("migrate resume; wait migrated", false);
         }
