@@ -183,7 +183,13 @@ public record DesiredMembership(
     }
 
     private boolean hasZones() {
-        return addedNodes.values().stream().anyMatch(node -> !node.zone().isEmpty());
+        // A node calls this in every iteration of its loop, so it avoids a stream.
+        for (ShardMap.Node node : addedNodes.values()) {
+            if (!node.zone().isEmpty()) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Decodes a membership from all remaining bytes of the reader. */
