@@ -21,6 +21,9 @@ final class LinkEstimate {
     /** The number of slower samples in a row that lower the estimate. One may be due to a busy event loop. */
     private static final int MAX_SLOWER_SAMPLES = 3;
 
+    /** The number of first samples in which the whole round trip of an oversized value counts as its transmission. */
+    private static final int CAUTIOUS_SAMPLES = 3;
+
     private static final int MAX_FAST_MS = 2;
     private static final int MIN_SATURATED_SAMPLES = 5;
 
@@ -30,6 +33,7 @@ final class LinkEstimate {
     private record Sample(long bytes, long ms) {}
 
     private @Nullable Sample best;
+    private long sampleCount;
     private int slowerSamples;
     private long limitedSamples;
     private long roundTripMs;
@@ -40,8 +44,11 @@ final class LinkEstimate {
         boolean hasGap = transmissionMs > MAX_FAST_MS;
         long riseMs = 1 + (hasGap ? roundTripMs / 8 : 0);
         roundTripMs = best == null ? sampledRoundTripMs : Math.min(sampledRoundTripMs, roundTripMs + riseMs);
+        // A long first round trip may be a queue, in which case several large values would delay the heartbeats.
+        boolean isOversized = bytes > Math.max(2 * FIRST_PIECE_BYTES, 3L * pieceBytes(1) / 2);
+        long distanceMs = ++sampleCount <= CAUTIOUS_SAMPLES && isOversized ? 0 : roundTripMs;
         // TCP may send both pings in one segment with the piece. The transmission then appears as a longer round trip.
-        Sample atMost = new Sample(bytes, transmissionMs + sampledRoundTripMs - roundTripMs);
+        Sample atMost = new Sample(bytes, transmissionMs + sampledRoundTripMs - distanceMs);
         boolean mayBeTransmission = atMost.ms > MAX_FAST_MS && atMost.ms <= bytes / MIN_BYTES_PER_MS;
         boolean isLimited = hasGap || mayBeTransmission && !isFast();
         limitedSamples = isLimited ? limitedSamples + 1 + bytes / (64 << 10) : 0;

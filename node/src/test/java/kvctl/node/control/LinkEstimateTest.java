@@ -2,6 +2,7 @@ package kvctl.node.control;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -16,5 +17,19 @@ class LinkEstimateTest {
             link.record(pieceBytes, 0, 120);
         }
         assertThat(link.isSaturated()).isEqualTo(isSaturated);
+    }
+
+    /** Both replies can wait behind the peer's own data, and then arrive together. */
+    @Test
+    void A14_firstLargeValuesWithASmallGapDoNotProveALinkWide() {
+        LinkEstimate link = new LinkEstimate();
+        for (int i = 0; i < 3; i++) {
+            link.record(50_000, 8, 200);
+            assertThat(link.pieceBytes(2)).isLessThan(50_000);
+        }
+        link.record(50_000, 8, 200);
+        assertThat(link.pieceBytes(2))
+                .as("a wide, distant link is still recognized")
+                .isGreaterThan(100_000);
     }
 }
