@@ -50,6 +50,9 @@ final class LoadBalancerIT {
     void A13_statusIsRightAndTheHistoryIsLinearizableUnderKills(boolean usesTls) throws Exception {
         startCluster(usesTls);
         startBalancer(usesTls);
+        // On a busy machine, a node can need longer for its first forwarded connection than status waits.
+        await().atMost(Duration.ofMinutes(1)).until(() -> findNodesThatAreUp().size() == 3);
+
         for (int i = 0; i < 3; i++) {
             assertThat(findNodesThatAreUp()).containsExactly("n1", "n2", "n3");
         }

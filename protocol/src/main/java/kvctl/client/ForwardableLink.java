@@ -40,6 +40,9 @@ final class ForwardableLink implements Transport.Link {
         /** Returns the time that forwarding nodes have needed for a handshake, which tells how distant they are. */
         long handshakeMs();
 
+        /** Returns the time on the transport's clock, which stops while the client computes a TLS handshake. */
+        long nowMs();
+
         /** Called when the direct path has failed, and no node has forwarded the connection either. */
         void onForwardingFailed();
     }
@@ -99,10 +102,19 @@ final class ForwardableLink implements Transport.Link {
     private void restartTimer() {
         scheduler.cancel(timer);
         long timeoutMs = attemptTimeoutMs + (forwarded == null ? 0 : HANDSHAKES_PER_ATTEMPT * dialer.handshakeMs());
-        timer = scheduler.schedule(scheduler.nowMs() + timeoutMs, this::onAttemptTimedOut, () -> {});
+        awaitDeadline(dialer.nowMs() + timeoutMs);
     }
 
-    private void onAttemptTimedOut() {
+    private void awaitDeadline(long deadlineMs) {
+        long dueMs = scheduler.nowMs() + deadlineMs - dialer.nowMs();
+        timer = scheduler.schedule(dueMs, () -> onTimer(deadlineMs), () -> {});
+    }
+
+    private void onTimer(long deadlineMs) {
+        if (dialer.nowMs() < deadlineMs) {
+            awaitDeadline(deadlineMs); // The client has spent the time on TLS, which is not the fault of the path.
+            return;
+        }
         if (forwarded != null) {
             attemptTimeoutMs = Math.min(MAX_ATTEMPT_TIMEOUT_MS, 2 * attemptTimeoutMs);
         }

@@ -114,6 +114,11 @@ final class NodeDialer implements ForwardableLink.Dialer {
     }
 
     @Override
+    public long nowMs() {
+        return transport.nowMs();
+    }
+
+    @Override
     public void onForwardingFailed() {
         node.nextForwardMs = transport.nowMs() + FORWARD_RETRY_DELAY_MS;
     }
