@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.LocalDateTime;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -138,6 +139,45 @@ class ConnectionForwardingTest {
                 assertThat(firstReply(cluster, helloTo(1).placedAt(1))).isInstanceOf(HelloReply.Refused.class);
                 faults.heal("f1");
                 assertThat(client.awaitResponse(id)).isInstanceOf(Response.MapReply.class);
+            }
+        }
+    }
+
+    @Test
+    void colocatedClientIsNotForwardedOverALinkThatIsCutInOneDirection() throws Exception {
+        try (TestCluster cluster = createCluster(SETTINGS).startAll();
+                TestFaultInjector faults = new TestFaultInjector(cluster)) {
+            awaitBothLeaders(cluster);
+            for (String link : List.of("n2>n1", "n1>n2")) {
+                connectToN1(cluster, helloTo(1).placedAt(2)).close();
+                faults.inject("f1", "cut " + link);
+                assertThat(firstReply(cluster, helloTo(1).placedAt(2))).isInstanceOf(HelloReply.Refused.class);
+                faults.heal("f1");
+            }
+        }
+    }
+
+    @Test
+    void A1_secondHopCountsTowardTheLimitOnConnections() throws Exception {
+        List<RawClient> others = new ArrayList<>();
+        try (TestCluster cluster =
+                createCluster(SETTINGS).withOpenFileLimit(200).startAll()) {
+            awaitBothLeaders(cluster);
+            connectToN1(cluster, helloTo(1)).close();
+            await().untilAsserted(() -> {
+                // Leave room for the client's own connection, but for no other.
+                do {
+                    others.add(open(cluster, helloTo(2)));
+                } while (others.get(others.size() - 1).receiveFrame() instanceof HelloReply.Accepted
+                        && others.size() < 200);
+                others.remove(others.size() - 1).close();
+                others.remove(0).close();
+                assertThat(firstReply(cluster, helloTo(1)))
+                        .isEqualTo(new HelloReply.Refused(HelloReply.Code.BUSY, "n2 has too many connections."));
+            });
+        } finally {
+            for (RawClient each : others) {
+                each.close();
             }
         }
     }

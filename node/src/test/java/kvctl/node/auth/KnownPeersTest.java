@@ -72,4 +72,40 @@ class KnownPeersTest {
         assertThat(KnownPeers.read(file).verifyOrRecordIncarnation(2, 5)).isFalse();
         assertThat(KnownPeers.read(file).verifyOrRecordIncarnation(3, 7)).isTrue();
     }
+
+    @Test
+    void onlyANodeWithoutStateAcceptsAWipedPeer() {
+        KnownPeers known = new KnownPeers();
+        assertThat(known.isKnownWithOtherIncarnation(2, 5)).isFalse();
+        known.verifyOrRecordIncarnation(2, 5);
+        known.updateMembership(Map.of(), Map.of(), false, true);
+
+        assertThat(known.verifyOrRecordIncarnation(2, 6)).isTrue();
+        assertThat(known.isKnownWithOtherIncarnation(2, 5)).isTrue();
+        assertThat(known.isKnownWithOtherIncarnation(2, 6)).isFalse();
+    }
+
+    @Test
+    void lowestLifetimeIdIsKeptUntilTheNodeStartsWithoutData() throws IOException {
+        Path file = directory.resolve("peers");
+        for (long reported : new long[] {8, 7, 0, 9}) {
+            KnownPeers.read(file).adoptLifetimeId(reported);
+        }
+        KnownPeers known = KnownPeers.read(file);
+        known.updateMembership(Map.of(), Map.of(), false, false);
+        assertThat(known.lifetimeId()).isEqualTo(7);
+        known.updateMembership(Map.of(), Map.of(), false, true);
+        assertThat(known.lifetimeId()).isZero();
+    }
+
+    @Test
+    void initialNodesDeriveTheSameNewLifetimeId() {
+        KnownPeers first = new KnownPeers();
+        KnownPeers second = new KnownPeers();
+        first.adoptLifetimeId(7);
+        first.createLifetimeId(1, 55);
+        second.verifyOrRecordIncarnation(1, 55);
+        second.createLifetimeId(2, 66);
+        assertThat(first.lifetimeId()).isPositive().isEqualTo(second.lifetimeId());
+    }
 }

@@ -2,6 +2,7 @@ package kvctl.node.auth;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.IOException;
 import java.util.List;
 import java.util.stream.Stream;
 import kvctl.protocol.Request;
@@ -29,5 +30,13 @@ class RequiredRoleTest {
         assertThat(RequestSamples.READ).allMatch(each -> AccessPolicy.requiredRole(each) == AccessPolicy.Role.READ);
         assertThat(RequestSamples.DATA).allMatch(each -> AccessPolicy.requiredRole(each) == AccessPolicy.Role.DATA);
         assertThat(RequestSamples.ADMIN).allMatch(each -> AccessPolicy.requiredRole(each) == AccessPolicy.Role.ADMIN);
+    }
+
+    @Test
+    void accessWithoutATokenDoesNotCountAsAKnownToken() throws IOException {
+        AccessPolicy policy = AccessPolicy.fromTokens("admin", "", "read");
+        assertThat(Stream.of("admin", "read", "", "wrong").filter(policy::isKnownToken))
+                .containsExactly("admin", "read");
+        assertThat(AccessPolicy.OPEN.isKnownToken("any")).isFalse();
     }
 }

@@ -41,6 +41,7 @@ export function buildModel(map, frame, leaderOf) {
       leader: leaderId ? nodeName(leaderId) : null,
       isKnown,
       note,
+      isLeaderless: !!diagnosis?.leaderless,
       problem: hasProblem ? diagnosis.state : !diagnosis && isKnown && !leaderId ? 'no leader' : '',
       nodes: nodes.map(nodeId => ({id: nodeId, name: nodeName(nodeId), isDown: isDown(frame.nodes.find(node => node.id === nodeId))})),
     };
@@ -93,12 +94,12 @@ export function describeAvailability({map, shards, groups, controller, hasLoad})
   if (controller?.problem) {
     return [`the controller ${describeProblem(controller)}`, true];
   }
-  const note = groups.filter(group => group.note && group.shards).toSorted((one, other) => !!one.leaderId - !!other.leaderId)[0]?.note;
-  if (note) {
-    const kindOf = text => text?.split(' for ')[0]; // Groups lose their leaders at slightly different times.
-    const count = shards.filter(shard => kindOf(shard.server?.note) === kindOf(note)).length;
-    const isLeaderless = kindOf(note) === 'no leader';
-    return [count === shards.length && isLeaderless ? note : `${count} of ${formatCount(shards.length, 'shard')}: ${kindOf(note)}`, isLeaderless, !isLeaderless];
+  const first = groups.filter(group => group.note && group.shards).toSorted((one, other) => !!one.leaderId - !!other.leaderId)[0];
+  if (first) {
+    const {note, isLeaderless} = first;
+    const kindOf = group => group?.isLeaderless ? 'no leader' : group?.note; // Groups lose their leaders at slightly different times.
+    const count = shards.filter(shard => kindOf(shard.server) === kindOf(first)).length;
+    return [count === shards.length && isLeaderless ? note : `${count} of ${formatCount(shards.length, 'shard')}: ${kindOf(first)}`, isLeaderless, !isLeaderless];
   }
   if (!groups.every(group => group.isKnown) || !hasLoad && shards.some(shard => shard.target)) { // One node cannot tell.
     return [`${formatCount(shards.length, 'shard')} · configuration ${map.number}`, false];
