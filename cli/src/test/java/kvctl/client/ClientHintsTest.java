@@ -23,7 +23,7 @@ final class ClientHintsTest {
     @ParameterizedTest
     @EnumSource(
             mode = EnumSource.Mode.EXCLUDE,
-            names = {"CHECK_FOREIGN_NODE", "OTHER"})
+            names = {"CHECK_FOREIGN_NODE", "WAIT_FOR_HOLDER", "OTHER"})
     void optionIsRecommendedOnlyIfCommandHasIt(ErrorHint.Kind kind) {
         assertThat(format(kind, "k", true)).containsAnyOf(" --", "client at k").endsWith("\ncause");
         assertThat(format(kind, "k", false))
