@@ -39,6 +39,7 @@ public final class NodeStartupCoordinator {
     private static final long POLL_INTERVAL_MS = 25;
     private static final long POLL_INTERVAL_PER_NODE_MS = 8;
     private static final int STATUS_TIMEOUT_MS = 300;
+    private static final String LOGS_COMMAND = "kvctl cluster logs ";
     private static final Duration LIST_FAULTS_TIMEOUT = Duration.ofSeconds(1);
     private static final int TAIL_LINES = 10;
     private static final long DIAGNOSIS_GRACE_MS = 10_000;
@@ -343,7 +344,7 @@ public final class NodeStartupCoordinator {
         if (topology.program() != null && !output.isEmpty()) {
             String[] messageAndHint = String.join("\n", output).split(ExternalProgramCommand.HINT_SEPARATOR, 2);
             boolean hasLog = NodeLauncher.logFile(dir, node).toFile().length() > 0;
-            String logsCommand = hasLog ? "kvctl cluster logs " + node + " -c " + dir.name() : null;
+            String logsCommand = hasLog ? LOGS_COMMAND + node + " -c " + dir.name() : null;
             return new UserException(
                     ExitCode.CONFIG, messageAndHint[0], messageAndHint.length > 1 ? messageAndHint[1] : logsCommand);
         } else if (output.size() == 1) {
@@ -360,7 +361,7 @@ public final class NodeStartupCoordinator {
         return new UserException(
                 ExitCode.CONFIG,
                 node + " stopped with exit code " + exitCode + " while starting.",
-                "kvctl cluster logs " + node + " -c " + dir.name());
+                LOGS_COMMAND + node + " -c " + dir.name());
     }
 
     /**
@@ -382,6 +383,11 @@ public final class NodeStartupCoordinator {
                 : null;
     }
 
+    /** Returns whether a failure to start advises reading a node's log. */
+    public static boolean refersToLog(UserException failure) {
+        return failure.hint() != null && failure.hint().contains(LOGS_COMMAND);
+    }
+
     private String notReadyMessagePrefix(long waitedMs) {
         return "Cluster '" + dir.name() + "' is not ready after " + Durations.format(waitedMs) + ": ";
     }
@@ -392,6 +398,6 @@ public final class NodeStartupCoordinator {
      * @param nodeArg a node name followed by a space, or an empty string for the logs of all nodes
      */
     private String logsHint(String nodeArg) {
-        return "kvctl cluster logs " + nodeArg + "-c " + dir.name() + " may show why; --wait 5m waits longer";
+        return LOGS_COMMAND + nodeArg + "-c " + dir.name() + " may show why; --wait 5m waits longer";
     }
 }

@@ -133,8 +133,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
                             + " makes it copy everything from the others");
         }
         if (!skipped.isEmpty()) {
-            throw wait.failure(
-                    ExitCode.UNREACHABLE, "Not compared: " + String.join(" ", skipped.values()), "kvctl status");
+            throw wait.failure(ExitCode.UNREACHABLE, "Not compared: " + String.join(" ", skipped.values()));
         }
     }
 

@@ -22,6 +22,7 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.process.LogTail;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.cluster.process.NodeProcessManager;
+import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.node.topology.FailureDomains;
 import kvctl.node.topology.NameConflicts;
 import kvctl.node.topology.Topology;
@@ -177,7 +178,7 @@ public final class NodeAddCommand implements Callable<Integer> {
      */
     private UserException rollBack(LocalMembershipManager cluster, UserException failure, boolean hadTakenEffect)
             throws IOException {
-        boolean refersToLog = failure.hint() != null && failure.hint().contains("cluster logs");
+        boolean refersToLog = NodeStartupCoordinator.refersToLog(failure);
         List<String> remaining = new ArrayList<>();
         for (String name : addedNodes) {
             if (refersToLog && name.equals(addedNodes.get(addedNodes.size() - 1))) {

@@ -141,8 +141,7 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
         if (problem != null) {
             throw health.failure(
                     ExitCode.EXPECTATION,
-                    "The cluster is not healthy after " + health.formatDuration() + ": " + problem,
-                    "kvctl status");
+                    "The cluster is not healthy after " + health.formatDuration() + ": " + problem);
         }
     }
 

@@ -191,13 +191,16 @@ final class RollingRestart implements AutoCloseable {
                             + " example after their certificates have expired");
         }
         boolean wasRestarted = restarted.contains(blocker.nodeId());
-        throw wait.failure(
-                ExitCode.NO_QUORUM,
-                name
-                        + (wasRestarted ? " was restarted, but has not caught up after " : " has not caught up after ")
-                        + wait.formatDuration()
-                        + suffix,
-                "kvctl status" + (wasRestarted ? "; kvctl restart " + next.name() + " continues the restart" : ""));
+        String message = name
+                + (wasRestarted ? " was restarted, but has not caught up after " : " has not caught up after ")
+                + wait.formatDuration()
+                + suffix;
+        throw wasRestarted
+                ? wait.failure(
+                        ExitCode.NO_QUORUM,
+                        message,
+                        "kvctl status; kvctl restart " + next.name() + " continues the restart")
+                : wait.failure(ExitCode.NO_QUORUM, message);
     }
 
     private static boolean arePeers(ShardMap map, int a, int b) {

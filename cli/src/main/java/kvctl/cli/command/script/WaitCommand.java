@@ -88,8 +88,7 @@ public final class WaitCommand implements Callable<Integer> {
             String period = reason.endsWith(".") ? "" : ".";
             throw wait.failure(
                     ExitCode.EXPECTATION,
-                    "Waited " + wait.formatDuration() + " for '" + state + "': " + reason + period,
-                    "kvctl status");
+                    "Waited " + wait.formatDuration() + " for '" + state + "': " + reason + period);
         }
         return 0;
     }

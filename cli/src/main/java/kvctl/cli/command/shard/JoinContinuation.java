@@ -103,8 +103,7 @@ final class JoinContinuation {
         if (!reportsAll(view, shardIds)) {
             throw wait.failure(
                     ExitCode.NO_QUORUM,
-                    "A group does not report its shards, so it is unknown whether the join is complete.",
-                    "kvctl status");
+                    "A group does not report its shards, so it is unknown whether the join is complete.");
         }
         return view;
     }

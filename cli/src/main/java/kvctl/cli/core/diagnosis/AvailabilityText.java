@@ -177,16 +177,27 @@ final class AvailabilityText {
 
     /** Returns a group's state, or what has been observed of the group if that state is unknown. */
     String describeState(GroupDiagnosis group) {
-        if (group.state() != State.UNKNOWN || !group.reportsRoles() || describeUnaskedMembers(List.of(group)) != null) {
+        if (!hasObservations(group)) {
             return group.state().word();
+        } else if (isObservedWithoutLeader(group)) {
+            return "no leader" + describeTimeWithoutLeader(List.of(group));
         } else if (group.waitsForCopy()) {
             return "catching up";
         } else if (group.leaderId() == 0) {
-            return diagnosis.actingLeaderId(group) != 0
-                    ? "leader unconfirmed"
-                    : "no leader" + describeTimeWithoutLeader(List.of(group));
+            return "leader unconfirmed";
         }
         return isCommitting(group) ? "committing writes" : "leader elected";
+    }
+
+    boolean isObservedWithoutLeader(GroupDiagnosis group) {
+        return hasObservations(group)
+                && !group.waitsForCopy()
+                && group.leaderId() == 0
+                && diagnosis.actingLeaderId(group) == 0;
+    }
+
+    private boolean hasObservations(GroupDiagnosis group) {
+        return group.state() == State.UNKNOWN && group.reportsRoles() && describeUnaskedMembers(List.of(group)) == null;
     }
 
     private boolean isCommitting(GroupDiagnosis group) {

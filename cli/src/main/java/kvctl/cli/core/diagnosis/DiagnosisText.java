@@ -89,9 +89,12 @@ public final class DiagnosisText {
 
     /** Returns a few words for a group's row in a view, such as {@code available} or {@code no leader for 8 s}. */
     public String describeState(GroupDiagnosis group) {
-        return group.state() == State.UNKNOWN
-                ? new AvailabilityText(diagnosis, this).describeState(group)
-                : group.state().word();
+        return new AvailabilityText(diagnosis, this).describeState(group);
+    }
+
+    /** Returns whether {@link #describeState} reports that the group has no leader. */
+    public boolean isObservedWithoutLeader(GroupDiagnosis group) {
+        return new AvailabilityText(diagnosis, this).isObservedWithoutLeader(group);
     }
 
     /** Says what a fault that has just been injected does to reads and writes. */

@@ -169,7 +169,7 @@ public final class SnapshotJsonEncoder {
         for (GroupDiagnosis group : diagnosis.groups()) {
             json.beginContainer('{').writeField("id", group.group().groupId());
             json.writeField("state", group.state().word()).writeField("observed", text.describeState(group));
-            json.writeField("leader", group.leaderId());
+            json.writeField("leader", group.leaderId()).writeField("leaderless", text.isObservedWithoutLeader(group));
             json.writeField("spare", snapshot.confirmedMargin(group)).endContainer('}');
         }
         json.endContainer(']').beginContainer("sides", '[');

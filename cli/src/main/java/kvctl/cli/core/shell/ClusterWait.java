@@ -201,9 +201,12 @@ public final class ClusterWait {
     /** Returns the error for a wait that has ended early. Its hint lists the obstacles, and then the next step. */
     public UserException failure(ExitCode code, String message, String nextStep) {
         List<String> hints = new ArrayList<>(obstacles);
-        if (obstacles.isEmpty() || !nextStep.equals("kvctl status")) { // It would only repeat the obstacles.
-            hints.add(nextStep);
-        }
+        hints.add(nextStep);
         return new UserException(code, message, String.join("\n", hints));
+    }
+
+    /** Returns the error for a wait that has ended early, if there is no next step other than to find the obstacles. */
+    public UserException failure(ExitCode code, String message) {
+        return new UserException(code, message, obstacles.isEmpty() ? "kvctl status" : String.join("\n", obstacles));
     }
 }

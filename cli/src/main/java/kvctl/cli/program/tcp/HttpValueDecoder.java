@@ -14,7 +14,10 @@ import kvctl.text.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /** Extracts the value from the body of a successful response to a get, as the {@link HttpFormat} specifies. */
-record HttpValueDecoder(HttpFormat format) {
+public record HttpValueDecoder(HttpFormat format) {
+    /** The start of the refusal of a get whose response has no value at the JSON path. */
+    public static final String NO_VALUE_AT_PATH = "The program's response has no value at ";
+
     private static final JsonMapper JSON_MAPPER = new JsonMapper();
     private static final int MAX_QUOTED_CHARS = 200;
 
@@ -28,7 +31,7 @@ record HttpValueDecoder(HttpFormat format) {
         }
         byte[] value = format.valuePath() == null ? body : extractJsonValue(format.valuePath(), key, body);
         if (value == null) {
-            String text = "The program's response has no value at " + format.valuePath() + ": "
+            String text = NO_VALUE_AT_PATH + format.valuePath() + ": "
                     + ProgramText.toPrintable(Bytes.toText(body).strip(), MAX_QUOTED_CHARS);
             return new Response.Refused(Response.Code.BAD_REQUEST, text, 0);
         }

@@ -13,6 +13,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.program.tcp.HttpValueDecoder;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
@@ -157,7 +158,7 @@ final class HttpResponseProbe {
 
     /** Returns true if a get failed because the response had no value at the configured JSON path. */
     private boolean isValueAbsent(KvException failure) {
-        return format.valuePath() != null && failure.getMessage().contains("no value at " + format.valuePath());
+        return failure.getMessage().contains(HttpValueDecoder.NO_VALUE_AT_PATH);
     }
 
     private void verifyResponses(String key, String value, @Nullable String read, String missingKey, Attempt missing) {
