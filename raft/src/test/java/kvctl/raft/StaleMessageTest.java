@@ -192,4 +192,35 @@ final class StaleMessageTest {
         }
         assertThat(harness.status().role()).isNotEqualTo(Role.LEADER);
     }
+
+    @Test
+    void S4_snapshotOfCommittedEntriesIsAcknowledgedWithoutBeingInstalled() {
+        RaftHarness harness = new RaftHarness(3)
+                .withLog(1, 1, 1)
+                .withCommitIndex(3)
+                .withHardState(TERM, 0)
+                .start();
+        InstallSnapshot late = new InstallSnapshot(TERM, 2, 2, 1, 1, 0, new byte[1], false, 0, 1);
+
+        assertThat(expectOneMessageOfType(AppendEntriesReply.class, harness.receive(2, late))
+                        .matchIndex())
+                .isEqualTo(2);
+        assertThat(harness.savedEntryTerms()).hasSize(3);
+    }
+
+    @Test
+    void transferToTheLeaderItselfOrToANonMemberIsIgnored() {
+        RaftHarness harness = new RaftHarness(3).start().electAsLeader();
+        for (int nodeId : List.of(1, 9)) {
+            harness.multiRaft.transferLeadership(GROUP, nodeId, harness.nowMs);
+            assertThat(harness.propose("a").failure).isNull();
+        }
+    }
+
+    @Test
+    void followerIgnoresALateRequestToTransferLeadership() {
+        RaftHarness harness = startFollower();
+        harness.multiRaft.transferLeadership(GROUP, 2, harness.nowMs);
+        assertThat(harness.runEventLoopIteration()).isEmpty();
+    }
 }
