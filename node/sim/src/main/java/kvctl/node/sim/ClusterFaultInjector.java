@@ -411,7 +411,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
     boolean canRollBackDisk(int nodeId) {
         boolean soleMember = cluster.shardMap().groups().stream()
                 .anyMatch(group -> group.nodeIds().equals(List.of(nodeId)));
-        // A group of one that is growing has no other voter yet.
+        // A group of one that is growing has no other voter yet, and at first no learner either.
         soleMember |= cluster.server(nodeId).isUp()
                 && cluster.server(nodeId).core().localGroupIds().stream()
                         .map(groupId -> cluster.server(nodeId)
@@ -419,7 +419,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
                                 .raftStatus(groupId)
                                 .members())
                         .anyMatch(members -> members.voters().size() == 1
-                                        && !members.learners().isEmpty()
+                                        && (members.hasVoterOnNode(nodeId) || !members.learners().isEmpty())
                                 || members.outgoing().size() == 1);
         return !soleMember && cluster.servers().stream().noneMatch(this::mayBeRecovering);
     }

@@ -119,7 +119,12 @@ class ClusterSeedsTest {
                 .isNotEqualTo(ClusterSimulationRun.run(range.first()).traceHash());
     }
 
-    @Test
+    /** In this seed, the map gives a group of one more members just before a rollback is aimed at its only voter. */
+@Test
+@Tag("ci")
+void onlyCopyOfAGroupIsNotRolledBack() { assertThat(ClusterSimulationRun.run(1_798_956_008_344L).violation()).isNull(); }
+
+@Test
     void sameSeedProducesSameRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
             SeedResult first = ClusterSimulationRun.run(seed);
