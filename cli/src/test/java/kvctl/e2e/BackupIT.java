@@ -124,7 +124,7 @@ final class BackupIT {
                 .hasSize(3)
                 .allMatch(line -> line.contains("\tk:7\tn"))
                 .anyMatch(line -> line.matches("g\\d\t\\d+\tk:7\tn3\t1\t7"));
-        assertThat(mismatch.err()).contains("The replicas of 1 keys differ.");
+        assertThat(mismatch.err()).contains("The replicas of 1 key differ.");
         assertThat(kvctl.run("cluster", "repair", "n3").assertSuccess().out()).contains("env.damaged-1");
         // If a replica cannot reach its leader when "cluster verify" starts, the command does not fail but reads that
         // replica a little later.

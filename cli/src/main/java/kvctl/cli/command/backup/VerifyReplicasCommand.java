@@ -23,6 +23,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import picocli.CommandLine.Command;
 
 /**
@@ -112,7 +113,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
             rows.writeTrailingField("differences", differences);
         }
         requireEqualReplicas(wait);
-        shell.printInfo("All replicas are equal: " + keys + " keys, compared in "
+        shell.printInfo("All replicas are equal: " + Words.formatCount(keys, "key") + ", compared in "
                 + Durations.format((System.nanoTime() - startNs) / 1_000_000) + ".");
         return 0;
     }
@@ -121,7 +122,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
         if (differences > 0) {
             throw new UserException(
                     ExitCode.VIOLATED,
-                    "The replicas of " + differences + " keys differ.",
+                    "The replicas of " + Words.formatCount(differences, "key") + " differ.",
                     "kvctl cluster repair NODE replaces that node's data with a copy from the other nodes");
         }
         if (!errorsByNode.isEmpty()) {

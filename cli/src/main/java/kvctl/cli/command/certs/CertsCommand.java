@@ -500,7 +500,7 @@ final class CertsCommand implements Callable<Integer> {
             shell.printInfo("next  start the nodes");
         }
         shell.printInfo("      a node on another machine needs ca.pem, its own certificate and key, and the tokens");
-        shell.printInfo("      clients on other machines need ca.pem, client.pem, client-key.pem and a token:");
+        shell.printInfo("      clients on other machines need ca.pem and a token:");
         shell.printInfo("        kvctl -c HOST:PORT --tls "
                 + CliText.quoteForHint(String.valueOf(certsDir.getFileName())) + " --token-file "
                 + CliText.quoteForHint(certsDir.getFileName() + "/" + NodeFiles.DATA_TOKEN_FILE) + " status");

@@ -109,8 +109,8 @@ final class ExplainJoinCommand implements Callable<Integer> {
                 Column.ofText("to"),
                 Column.ofInteger("keys"),
                 Column.ofByteSize("data_bytes", "BYTES"),
-                Column.ofInteger("left_ms").withHeading("LEFT AFTER"),
-                Column.ofInteger("served_ms").withHeading("SERVED AFTER"))) {
+                Column.ofInteger("left_ms").withHeading("LEFT AFTER (MS)"),
+                Column.ofInteger("served_ms").withHeading("SERVED AFTER (MS)"))) {
             for (Configuration.Move move : moves) {
                 MigrationTiming timing = timings.get(move.shardId());
                 rows.writeRow(
