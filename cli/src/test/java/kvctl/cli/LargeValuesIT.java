@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import kvctl.protocol.Limits;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,6 +37,7 @@ class LargeValuesIT extends FakeNodeTestBase {
     }
 
     @Test
+    @Tag("soak")
     void quotesArePrintedInEveryFormat() throws Exception {
         assertPrintedInEveryFormat(("\"".repeat(MAX_VALUE_BYTES - 3) + "€").getBytes(UTF_8));
     }
@@ -53,6 +55,7 @@ class LargeValuesIT extends FakeNodeTestBase {
     }
 
     @Test
+    @Tag("soak")
     void invalidUtf8IsPrintedInEveryFormat() throws Exception {
         byte[] value = new byte[MAX_VALUE_BYTES];
         Arrays.fill(value, (byte) 0xc2);

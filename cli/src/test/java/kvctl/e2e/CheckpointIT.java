@@ -21,6 +21,7 @@ import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.Survey;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -172,6 +173,7 @@ final class CheckpointIT {
     }
 
     @Test
+    @Tag("soak")
     void restoresMembershipAndShardMapAndClientsFollow() throws Exception {
         startCluster("n1: , n2: , n3: ", "g1: [n1, n2, n3], g2: [n1, n2, n3]");
         kvctl.run("transfer", "g1", "n1").assertSuccess();

@@ -80,6 +80,7 @@ final class ClusterApiIT {
     }
 
     @Test
+    @Tag("soak")
     void cutsHoldAcrossRestartsAndPauses() throws Exception {
         assertThat(runScenario(ClusterScenarios.DurableCuts.class)).endsWith("4 passed, 0 failed\n");
     }
@@ -91,11 +92,13 @@ final class ClusterApiIT {
     }
 
     @Test
+    @Tag("soak")
     void extensionInInstanceFieldStartsOneClusterPerTest() throws Exception {
         assertThat(runScenario(ClusterScenarios.InstanceField.class)).endsWith("2 passed, 0 failed\n");
     }
 
     @Test
+    @Tag("soak")
     void parallelClassesWithACommonBaseHaveTheirOwnClusters() throws Exception {
         assertThat(run(
                         TEST_CLASS_PATH,

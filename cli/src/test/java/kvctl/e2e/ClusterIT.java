@@ -175,6 +175,7 @@ final class ClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void automaticPortsChangeOnlyIfTheyAreTaken() throws Exception {
         Path file = Files.writeString(temp.resolve("t.yaml"), "nodes: [a]\n");
         String port = Integer.toString(kvctl.basePort());
@@ -196,6 +197,7 @@ final class ClusterIT {
 
     /** Without a notice that the default cluster has changed, the user would write to the wrong cluster. */
     @Test
+    @Tag("soak")
     void startingSecondClusterReportsChangeOfDefaultCluster() throws Exception {
         String[] second = {"--name", "two", "--nodes", "1", "--base-port", Integer.toString(kvctl.basePort() + 5)};
         kvctl.startCluster("--nodes", "1", "--groups", "1");
@@ -220,6 +222,7 @@ final class ClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void everySuccessfulClusterUpSelectsItsCluster() throws Exception {
         String file = Files.writeString(temp.resolve("scratch.yaml"), "nodes: 1\nbase_port: " + (kvctl.basePort() + 5))
                 .toString();
@@ -309,6 +312,7 @@ final class ClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void repeatedSighupOfLauncherStopsNodesGracefully() throws Exception {
         KvctlRunner.RunningCommand launcher = startInForeground("--nodes", "1");
         String hangUps =

@@ -337,6 +337,7 @@ final class DeploymentIT {
      * the Service for clients resolves to all pods.
      */
     @Test
+    @Tag("soak")
     void clientInAnotherKubernetesNamespaceSurvivesTheLossOfAPod() throws Exception {
         String steps = operator.run("kvctl topology export -f team.yaml --format k8s --namespace shop --out k8s");
         operator.run(fromOutput(steps, "cluster certs"));

@@ -51,6 +51,7 @@ final class ExamplesIT {
     }
 
     @Test
+    @Tag("soak")
     void threeZonesSurviveLossOfOneZone() throws Exception {
         kvctl.startCluster("-f", copyTopologyWithFreePorts("three-zones.yaml"));
         assertThat(kvctl.run("doctor").assertSuccess().out()).contains("would survive the loss of any one zone");
@@ -70,6 +71,7 @@ final class ExamplesIT {
      * nodes stop.
      */
     @Test
+    @Tag("soak")
     void scalingOutLosesNoKeyAndFailsNoRequest() throws Exception {
         kvctl.startCluster("-f", copyTopologyWithFreePorts("nine-nodes.yaml"));
         String keys = IS_SOAK ? "50000" : "2000";

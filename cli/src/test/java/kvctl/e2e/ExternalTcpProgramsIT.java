@@ -13,6 +13,7 @@ import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -46,6 +47,7 @@ final class ExternalTcpProgramsIT {
     }
 
     @Test
+    @Tag("soak")
     void checkerDetectsWriteLostInRedisFailover() throws Exception {
         Path failoverFlag = temp.resolve("allow-failover");
         startRedis(failoverFlag);

@@ -12,6 +12,7 @@ import kvctl.node.topology.Topology;
 import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -42,6 +43,7 @@ final class GeneratedTopologyChangeIT {
 
     @ParameterizedTest(name = "seed {0}")
     @MethodSource("seeds")
+    @Tag("soak")
     void generatedFilesAreApplied(long seed) throws Exception {
         Random random = new Random(seed * 7919);
         start(TopologyGenerator.generate(random, kvctl.basePort(), 4));

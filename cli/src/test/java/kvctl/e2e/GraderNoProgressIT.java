@@ -3,6 +3,7 @@ package kvctl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the verdicts of the grader when a program hangs or a scenario cannot reach its situation. */
@@ -31,6 +32,7 @@ final class GraderNoProgressIT extends GraderTestBase {
     }
 
     @Test
+    @Tag("soak")
     void namedMessageTypesMustMatchTheProgram() throws Exception {
         String arguments = "StaleCandidate --patience 0.3 --message-types vote=vote-reply,append=append,";
 
@@ -58,6 +60,7 @@ final class GraderNoProgressIT extends GraderTestBase {
     }
 
     @Test
+    @Tag("soak")
     void electionWithoutAWinnerInStartupIsRepeated() throws Exception {
         KvctlRunner.CommandResult result = grade(
                         programWith("first-cluster-elects-once"), "LostVoteRequests --patience 0.3")

@@ -7,8 +7,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the grader's search of random schedules, which runs up to 40 clusters and needs the whole machine. */
 @Tag("alone")
@@ -23,9 +21,18 @@ final class GraderSearchIT extends GraderTestBase {
                 .isPositive();
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"acknowledges-its-whole-log", "counts-old-acknowledgements+rpc"})
-    void searchFindsABugThatNoScenarioTargetsAndShrinksItsSchedule(String bug) throws Exception {
+    @Test
+    void searchFindsABugThatNoScenarioTargetsAndShrinksItsSchedule() throws Exception {
+        assertSearchFinds("acknowledges-its-whole-log");
+    }
+
+    @Tag("soak")
+    @Test
+    void searchFindsABugInAProgramThatUsesRpc() throws Exception {
+        assertSearchFinds("counts-old-acknowledgements+rpc");
+    }
+
+    private void assertSearchFinds(String bug) throws Exception {
         JsonNode search = row(grade(programWith(bug), "Search --seed 1").assertExitCode(11), "Search");
 
         Matcher lengths = Pattern.compile("a schedule of (\\d+) steps.*these (\\d+) steps")

@@ -13,6 +13,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -64,6 +65,7 @@ final class InterruptedMembershipChangeIT {
     }
 
     @Test
+    @Tag("soak")
     void removalKeepsConcurrentlyAddedNodeAndNamesNodeItWaitsFor() throws Exception {
         kvctl = new KvctlRunner(home);
         kvctl.startCluster("--nodes", "4");
@@ -95,6 +97,7 @@ final class InterruptedMembershipChangeIT {
     }
 
     @Test
+    @Tag("soak")
     void leftoversOfRemovedNodeDoNotBlockReuseOfItsName() throws Exception {
         kvctl = SharedCluster.acquire();
         kvctl.run("node", "add", "n4", "--empty").assertSuccess();

@@ -165,6 +165,7 @@ final class LectureIT {
     /** Odd steps are restored with the button, and even ones by continuing. */
     @ParameterizedTest
     @MethodSource("migrationLessons")
+    @Tag("soak")
     void lessonSurvivesKillMendAndBackAtEveryStep(String name) throws Exception {
         Lesson lesson = begin(name);
         for (int step = 1; step <= lesson.steps().size(); step++) {
@@ -206,6 +207,7 @@ final class LectureIT {
     /** Kills a leader after each step and continues at once. The next question must have its own picture again. */
     @ParameterizedTest
     @MethodSource("picturesOfQuestions")
+    @Tag("soak")
     void nextQuestionIsAskedAfterExperimentIsUndone(String name, String picturesOfQuestions) throws Exception {
         Lesson lesson = begin(name);
         List<String> pictures = List.of(picturesOfQuestions.split("; "));

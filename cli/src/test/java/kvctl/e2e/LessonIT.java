@@ -142,6 +142,7 @@ final class LessonIT {
 
     /** {@link LectureIT} runs every lesson, so CI repeats only two here, which use a lock and many keys. */
     @Test
+    @Tag("soak")
     void lessonsCompleteOnTwoGroupsAndLeaveExistingKeysUnchanged() throws Exception {
         for (String key : List.of("lesson", "{lesson.tmp1}:lock", "lesson.tmp1:0001", "check:1042")) {
             kvctl.run("put", key, "mine").assertSuccess();
@@ -162,6 +163,7 @@ final class LessonIT {
     }
 
     @Test
+    @Tag("soak")
     void lessonGetsATemporaryClusterIfTheCurrentOneCannotShowIt() throws Exception {
         for (String name :
                 IS_SOAK ? List.of("join", "redirect", "group-down", "controller-down") : List.of("redirect")) {
@@ -196,6 +198,7 @@ final class LessonIT {
     }
 
     @Test
+    @Tag("soak")
     void webUiStartsTemporaryClusterForOneLessonOnlyIfNoneIsRunningOrNamed(@TempDir Path temp) throws Exception {
         KvctlRunner newcomer = new KvctlRunner(temp.resolve("home"));
         newcomer.run("-c", "missing", "ui", "--lesson", "move").assertExitCode(4);
@@ -227,6 +230,7 @@ final class LessonIT {
     }
 
     @Test
+    @Tag("soak")
     void authorEditsFileAndStartsOverOnTemporaryCluster(@TempDir Path temp) throws Exception {
         String text = "== mine: Mine\nDraft\n$ kill {one}\n\nText\n$ delay {leader}-{two} fast\n";
         Path file = Files.writeString(temp.resolve("mine.lesson"), text);

@@ -155,6 +155,7 @@ final class LinearizabilityCheckIT {
     }
 
     @Test
+    @Tag("soak")
     void runWarnsAboutRequestedFaultsThatNeverRan() throws Exception {
         assertThat(kvctl.run("check", "run", "--for=100ms", "--nemesis=kill,move")
                         .err())
@@ -170,6 +171,7 @@ final class LinearizabilityCheckIT {
     }
 
     @Test
+    @Tag("soak")
     void checkerAndFaultInjectorRunInBackgroundOfScript() throws Exception {
         Path script = temp.resolve("beside.kv");
         Path report = temp.resolve("beside.html");

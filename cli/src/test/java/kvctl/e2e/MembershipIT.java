@@ -19,6 +19,7 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -42,6 +43,7 @@ final class MembershipIT {
     }
 
     @Test
+    @Tag("soak")
     void clusterGrowsOntoOtherAddressesAndZonesByThePrintedCommands() throws Exception {
         Path file = Files.writeString(
                 home.resolve("t.yaml"),

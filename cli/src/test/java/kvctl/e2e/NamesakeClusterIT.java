@@ -19,6 +19,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.e2e.KvctlRunner.CommandResult;
 import kvctl.text.ExitCode;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -144,6 +145,7 @@ final class NamesakeClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void noCommandOfScriptFollowsChangeOfCurrentCluster() throws Exception {
         KvctlRunner kvctl = new KvctlRunner(directory.resolve("own"));
         try {

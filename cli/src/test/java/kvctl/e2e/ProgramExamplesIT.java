@@ -10,6 +10,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.view.Survey;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -74,6 +75,7 @@ final class ProgramExamplesIT {
     }
 
     @Test
+    @Tag("soak")
     void commitOfEntryFromEarlierTermIsDetected() throws Exception {
         startCluster("mistakes.py", "1", 3);
         kvctl.run("put", "city", "Delhi").assertSuccess();
@@ -85,6 +87,7 @@ final class ProgramExamplesIT {
     }
 
     @Test
+    @Tag("soak")
     void forgottenVoteIsDetected() throws Exception {
         startCluster("mistakes.py", "2", 3);
         // The leader has voted for itself, and stays in that term while it is isolated.
@@ -134,6 +137,7 @@ final class ProgramExamplesIT {
     }
 
     @Test
+    @Tag("soak")
     void lessonRevealsBugInExternalProgram() throws Exception {
         startCluster("mistakes.py", "3", 3);
         assertThat(kvctl.run("lesson", "commit", "--auto").assertSuccess().err())

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -75,6 +76,7 @@ final class ProgramVerdictsIT {
     }
 
     @Test
+    @Tag("soak")
     void staleReadIsFoundInProgramWithSlowElectionsAndNoStateReports() throws Exception {
         Path program = Files.writeString(temp.resolve("slow.py"), SLOW_SILENT_RAFT);
         kvctl.startCluster("--program", "python3 '" + program + "' '" + EXAMPLES + "' {data}");

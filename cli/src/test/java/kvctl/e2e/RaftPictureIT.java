@@ -93,6 +93,7 @@ final class RaftPictureIT {
     }
 
     @Test
+    @Tag("soak")
     void phoneShowsAllEntriesOfQuestionWithLegendAndWithoutEmptyColumns() throws IOException {
         begin("", "overwritten");
         completeStepsUpTo(2);
@@ -113,6 +114,7 @@ final class RaftPictureIT {
     }
 
     @Test
+    @Tag("soak")
     void bothLeadersAreDrawnAsLeaders() throws IOException {
         begin("", "minority");
         completeStepsUpTo(2);

@@ -17,6 +17,7 @@ import kvctl.cluster.process.NodeProcessManager;
 import kvctl.protocol.Tls;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -249,6 +250,7 @@ final class SecurityIT {
     }
 
     @Test
+    @Tag("soak")
     void containersOfAnExistingClusterNeedTheReadTokenOnlyIfItHasOne() throws Exception {
         Files.writeString(temp.resolve("t.yaml"), "cluster: x\nnodes: { a: { host: db1 } }");
         assertThat(exportExistingForCompose("without")).content().doesNotContain("read.token");

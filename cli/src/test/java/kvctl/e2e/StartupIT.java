@@ -13,6 +13,7 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -69,6 +70,7 @@ final class StartupIT {
      * nodes would be useless.
      */
     @Test
+    @Tag("soak")
     void partialStartIsNotSuggestedIfNoDataGroupWouldHaveQuorum() throws Exception {
         Path file = writeTopology("nodes: { a: , b: }\ncontroller: [b]\ngroups: { g1: [a] }");
         Path nodeDir = kvctl.clusterDir("demo").dataDir("a").getParent();
@@ -81,6 +83,7 @@ final class StartupIT {
     }
 
     @Test
+    @Tag("soak")
     void inMemoryClusterRestartsEmptyWithCurrentMembers() throws Exception {
         Path file = writeTopology("nodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }\nstorage: memory");
         kvctl.startCluster("-f", file.toString());

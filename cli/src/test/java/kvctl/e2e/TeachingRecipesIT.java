@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -33,6 +34,7 @@ final class TeachingRecipesIT {
     }
 
     @Test
+    @Tag("soak")
     void recipesWorkAndEventsHaveReasons() throws Exception {
         for (TeachingRecipes recipe : TeachingRecipes.values()) {
             Path script = Files.write(

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -134,6 +135,7 @@ final class VerifyIT {
     }
 
     @Test
+    @Tag("soak")
     void closedOutputPipeStopsRunAndHealsFaults(@TempDir Path temp) throws Exception {
         Path script = temp.resolve("head.sh");
         Files.writeString(

@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import kvctl.cluster.view.Poll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the options, error reports and evidence of {@code kvctl verify --program}. */
@@ -41,6 +42,7 @@ final class VerifyProgramIT extends GraderTestBase {
     }
 
     @Test
+    @Tag("soak")
     void storeWithoutRaftIsSparedItsRulesAndWarnedAboutDebugText() throws Exception {
         KvctlRunner.CommandResult result = grade(writeUnreplicatedStore("sending a reply"), "Figure8 Search")
                 .assertSuccess();
@@ -81,6 +83,7 @@ final class VerifyProgramIT extends GraderTestBase {
     }
 
     @Test
+    @Tag("soak")
     void violationInStartupDoesNotSkipOtherScenarios() throws Exception {
         String program = shellQuote(EXAMPLES.resolve("mistakes.py").toString()) + " 1 {data}";
 

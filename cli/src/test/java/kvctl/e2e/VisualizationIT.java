@@ -365,6 +365,7 @@ final class VisualizationIT {
     }
 
     @Test
+    @Tag("soak")
     void logAndTimelineShowOverwrittenEntriesAndTheirCause() throws Exception {
         KvctlRunner shared = SharedCluster.acquire();
         assertThat(shared.run("explain", "put", "a", "1").assertSuccess().out())

@@ -158,6 +158,7 @@ final class BrowserSimulationIT {
     }
 
     @Test
+    @Tag("soak")
     void helpListsExamplesThatTheSimulationAccepts() {
         assertHelpExamplesAreAccepted();
         openShardedCluster();
@@ -181,6 +182,7 @@ final class BrowserSimulationIT {
     }
 
     @Test
+    @Tag("soak")
     void migrationIsReadableOnPhoneAndPausesAtClickedPhase() {
         String phase = "document.querySelector('#migration .phase.current')?.textContent";
         openShardedCluster();
@@ -223,6 +225,7 @@ final class BrowserSimulationIT {
     }
 
     @Test
+    @Tag("soak")
     void lessonOnShardingSwitchesClusterAndRunsWithoutNetwork() {
         page.click("document.getElementById('lessons')");
         page.click(BrowserPage.buttonLookupScript("#menu", "A shard that moves"));
@@ -272,6 +275,7 @@ final class BrowserSimulationIT {
     }
 
     @Test
+    @Tag("soak")
     void lessonShowsConflictingLogEntriesWithoutMarkingThemAsLost() {
         page.click("document.getElementById('faster')");
         page.click("document.getElementById('lessons')");
