@@ -29,27 +29,20 @@ final class NodeIdentityTest {
 
     @ParameterizedTest
     @CsvSource({
-        "c, 2, n2, 7, admin, true,",
-        "c, 2, n2, 7, admin, false, FORBIDDEN",
-        "c, 2, n2, 7, data, true, FORBIDDEN",
-        "c, 2, n2, 7, read, true, FORBIDDEN",
-        "c, 2, n2, 8, admin, true, WRONG_IDENTITY",
-        "c, 2, n3, 7, admin, true, WRONG_CLUSTER",
-        "c, 1, n1, 7, admin, true, WRONG_CLUSTER",
-        "c, 4, n4, 7, admin, true, WRONG_CLUSTER",
-        "d, 2, n2, 7, admin, true, WRONG_CLUSTER",
-        "'', 2, n2, 7, admin, true, WRONG_CLUSTER"
+        "c, 2, n2, 7, admin,",
+        "c, 2, n2, 7, data, FORBIDDEN",
+        "c, 2, n2, 7, read, FORBIDDEN",
+        "c, 2, n2, 8, admin, WRONG_IDENTITY",
+        "c, 2, n3, 7, admin, WRONG_CLUSTER",
+        "c, 1, n1, 7, admin, WRONG_CLUSTER",
+        "c, 4, n4, 7, admin, WRONG_CLUSTER",
+        "d, 2, n2, 7, admin, WRONG_CLUSTER",
+        "'', 2, n2, 7, admin, WRONG_CLUSTER"
     })
     void R19_peerMustProveEveryPartOfItsIdentity(
-            String cluster,
-            int id,
-            String name,
-            long incarnation,
-            String token,
-            boolean hasCertificate,
-            HelloReply.@Nullable Code expected) {
+            String cluster, int id, String name, long incarnation, String token, HelloReply.@Nullable Code expected) {
         Hello hello = Hello.ofPeer(cluster, id, name, incarnation).withToken(token);
-        HelloReply.Refused refusal = self.validateHello(hello, hasCertificate);
+        HelloReply.Refused refusal = self.validateHello(hello, true);
 
         assertThat(refusal == null ? null : refusal.code()).isEqualTo(expected);
         if (refusal != null) {
@@ -57,6 +50,16 @@ final class NodeIdentityTest {
             assertThat(self.canPeerRejoinAfterDiskLoss(hello.fromLate(), refusal))
                     .isEqualTo(expected == HelloReply.Code.WRONG_IDENTITY);
         }
+    }
+
+    @Test
+    void R19_peerNeedsACertificate() {
+        Hello hello = Hello.ofPeer("c", 2, "n2", INCARNATION).withToken("admin");
+        HelloReply.Refused refusal = self.validateHello(hello, false);
+
+        assertThat(refusal.code()).isEqualTo(HelloReply.Code.FORBIDDEN);
+        assertThat(self.canPeerRejoinAfterDiskLoss(hello, refusal)).isFalse();
+        assertThat(self.canPeerRejoinAfterDiskLoss(hello.fromLate(), refusal)).isFalse();
     }
 
     @ParameterizedTest

@@ -419,7 +419,8 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
                                 .raftStatus(groupId)
                                 .members())
                         .anyMatch(members -> members.voters().size() == 1
-                                        && (members.hasVoterOnNode(nodeId) || !members.learners().isEmpty())
+                                        && (members.hasVoterOnNode(nodeId)
+                                                || !members.learners().isEmpty())
                                 || members.outgoing().size() == 1);
         return !soleMember && cluster.servers().stream().noneMatch(this::mayBeRecovering);
     }

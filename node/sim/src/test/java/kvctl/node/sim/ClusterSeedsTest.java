@@ -120,11 +120,13 @@ class ClusterSeedsTest {
     }
 
     /** In this seed, the map gives a group of one more members just before a rollback is aimed at its only voter. */
-@Test
-@Tag("ci")
-void onlyCopyOfAGroupIsNotRolledBack() { assertThat(ClusterSimulationRun.run(1_798_956_008_344L).violation()).isNull(); }
+    @Test
+    @Tag("ci")
+    void onlyCopyOfAGroupIsNotRolledBack() {
+        assertThat(ClusterSimulationRun.run(1_798_956_008_344L).violation()).isNull();
+    }
 
-@Test
+    @Test
     void sameSeedProducesSameRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
             SeedResult first = ClusterSimulationRun.run(seed);
