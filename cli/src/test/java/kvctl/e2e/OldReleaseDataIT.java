@@ -8,6 +8,9 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.BindException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,6 +21,7 @@ import java.util.regex.Pattern;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -38,6 +42,9 @@ final class OldReleaseDataIT {
 
     @TempDir
     Path temp;
+
+    @AutoClose
+    private final Socket portReservation = new Socket();
 
     private KvctlRunner kvctl;
 
@@ -177,6 +184,7 @@ final class OldReleaseDataIT {
     @Test
     void clusterWithZonesKeepsMovedReplicaAndAdmitsReplacedNodes() throws Exception {
         Path home = unzipHome("/release-5ef4c032/home.zip");
+        reservePort(41004); // The added node n4 keeps its port.
         startClusterOnFreePorts(home);
         Path listing = home.resolve("keys.ndjson");
         assertKeysMatchListing(listing);
@@ -244,6 +252,17 @@ final class OldReleaseDataIT {
                 .replaceAll(port -> "port: " + (kvctl.basePort() + Integer.parseInt(port.group(1)) - 1));
         startCluster(
                 "-f", Files.writeString(temp.resolve("topology.yaml"), topology).toString());
+    }
+
+    /**
+     * Waits until an ephemeral port is free, and keeps the outgoing connections of all processes from taking it. A node
+     * can still listen on the port, because this socket does not.
+     */
+    private void reservePort(int port) throws IOException {
+        portReservation.setReuseAddress(true);
+        await().atMost(Duration.ofMinutes(3))
+                .ignoreException(BindException.class)
+                .untilAsserted(() -> portReservation.bind(new InetSocketAddress(port)));
     }
 
     /** Repeats every write of release 059082ca that has a request id or an idempotency key. */
