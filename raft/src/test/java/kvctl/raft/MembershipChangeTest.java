@@ -77,6 +77,28 @@ class MembershipChangeTest {
     }
 
     @Test
+    void changeIsRejectedDuringALeadershipTransferAndOnAFollower() {
+        RaftHarness harness = startLeader();
+        harness.multiRaft.transferLeadership(RaftHarness.GROUP, 3, harness.nowMs);
+        assertThat(harness.changeMembers(current -> current.withoutMember(3)).failure)
+                .isEqualTo(CompletionCallback.Failure.TOO_BUSY);
+        harness.receive(2, createAppendEntries(2, 1, 1, List.of(), 1));
+        assertThat(harness.changeMembers(current -> current.withoutMember(3)).failure)
+                .isEqualTo(CompletionCallback.Failure.NOT_LEADER);
+    }
+
+    @Test
+    void removedLearnerIsSentNothing() {
+        RaftHarness harness = startLeader();
+        harness.changeMembers(current -> current.withLearner(4, REPLICA_ID));
+        harness.receiveFollowerAck(2, 2);
+        harness.changeMembers(current -> current.withoutMember(4));
+        assertThat(harness.advanceTime(RaftHarness.HEARTBEAT_MS))
+                .extracting(SentMessage::to)
+                .containsOnly(2, 3);
+    }
+
+    @Test
     void M1_nextChangeIsRejectedUntilJointConsensusExitCommits() {
         RaftHarness harness = startLeaderInJointConsensus();
         harness.receiveFollowerAck(2, 3);

@@ -32,6 +32,9 @@ final class RaftHarness implements Outbox, RaftStore {
         long index;
         long term;
 
+        /** The snapshots that are being sent or received, each of which holds files in a real state machine. */
+        int openSnapshots;
+
         @Override
         public long lastApplied() {
             return index;
@@ -63,6 +66,7 @@ final class RaftHarness implements Outbox, RaftStore {
             byte[] bytes = String.join(",", applied).getBytes(UTF_8);
             long lastIndex = index;
             long lastTerm = term;
+            openSnapshots++;
             return new SnapshotSource() {
                 private final List<Entry> retained = new ArrayList<>();
                 private int offset;
@@ -103,6 +107,7 @@ final class RaftHarness implements Outbox, RaftStore {
                 @Override
                 public void close() {
                     offset = bytes.length;
+                    openSnapshots--;
                 }
             };
         }
@@ -110,6 +115,7 @@ final class RaftHarness implements Outbox, RaftStore {
         @Override
         public SnapshotSink startReceivingSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
             StringBuilder received = new StringBuilder();
+            openSnapshots++;
             return new SnapshotSink() {
                 @Override
                 public void write(byte[] chunk) {
@@ -122,11 +128,13 @@ final class RaftHarness implements Outbox, RaftStore {
                     applied.addAll(List.of(received.toString().split(",")));
                     index = lastIncludedIndex;
                     term = lastIncludedTerm;
+                    openSnapshots--;
                 }
 
                 @Override
                 public void abort() {
                     received.setLength(0);
+                    openSnapshots--;
                 }
             };
         }

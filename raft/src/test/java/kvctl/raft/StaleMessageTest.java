@@ -17,6 +17,8 @@ import kvctl.raft.Message.InstallSnapshot;
 import kvctl.raft.Message.InstallSnapshotReply;
 import kvctl.raft.Message.PreVote;
 import kvctl.raft.Message.PreVoteReply;
+import kvctl.raft.Message.ReadIndex;
+import kvctl.raft.Message.ReadIndexReply;
 import kvctl.raft.Message.RequestVote;
 import kvctl.raft.Message.RequestVoteReply;
 import kvctl.raft.Message.TimeoutNow;
@@ -172,6 +174,51 @@ final class StaleMessageTest {
         harness.runEventLoopIteration();
         assertThat(read.hasSucceeded()).isTrue();
         assertThat(read.callCount).isOne();
+    }
+
+    @Test
+    void S7_followerThatHasLostEntriesConfirmsNoReadUntilItHasThemAgain() {
+        RaftHarness harness = new RaftHarness(3).start().electAsLeader();
+        harness.propose("a");
+        harness.receiveFollowerAck(2, 2);
+        RecordingCallback read = harness.read();
+        harness.receive(2, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastHeartbeatRound(), true, 300));
+        harness.receiveFollowerAck(2, 1);
+        assertThat(read.callCount).isZero();
+        harness.receiveFollowerAck(2, 2);
+        assertThat(read.hasSucceeded()).isTrue();
+    }
+
+    @Test
+    void leaderThatIsDeposedBeforeItsSaveAcknowledgesNothing() {
+        RaftHarness harness = new RaftHarness(3).start().electAsLeader();
+        harness.receiveFollowerAck(2, 1);
+        RecordingCallback write = harness.startInputBatch().proposeWithLeaderOnlyAck("a");
+        harness.receive(2, createAppendEntries(2, 1, 1, createEntries(2, 2), 0));
+        harness.endInputBatch().runEventLoopIteration();
+        assertThat(write.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
+    }
+
+    @Test
+    void readIndexOfAnEarlierTermServesNoRead() {
+        RaftHarness harness = startFollower();
+        harness.receive(2, createAppendEntries(TERM, 2, 1, List.of(), 2));
+        RecordingCallback read = harness.readOnAnyReplica();
+        long token = expectOneMessageOfType(ReadIndex.class, harness.sent).token();
+        harness.receive(2, new ReadIndexReply(TERM - 1, token, 1));
+        assertThat(read.callCount).isZero();
+        harness.receive(2, new ReadIndexReply(TERM, token, 2));
+        assertThat(read.index).isEqualTo(2);
+    }
+
+    @Test
+    void readIndexIsRequestedOnlyInADurableTerm() {
+        RaftHarness harness = startFollower().startInputBatch();
+        harness.receive(2, createAppendEntries(TERM + 1, 2, 1, List.of(), 2));
+        harness.readOnAnyReplica();
+        harness.endInputBatch().runEventLoopIteration();
+        assertThat(harness.events.get(0)).isInstanceOf(RaftStore.RaftStateUpdate.class);
+        assertThat(messagesOfType(ReadIndex.class, harness.sent)).hasSize(1);
     }
 
     @Test

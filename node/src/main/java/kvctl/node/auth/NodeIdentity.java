@@ -219,9 +219,8 @@ public record NodeIdentity(
 
     /** Returns whether a rejected peer has lost its disk and is eligible to be readmitted with its new one. */
     public boolean canPeerRejoinAfterDiskLoss(Hello hello, HelloReply.Refused rejection) {
-        return hello.late()
-                && rejection.code() == HelloReply.Code.WRONG_IDENTITY
-                && isKnownPeer(hello.nodeId(), hello.name());
+        // Only a known peer is refused with this code.
+        return hello.late() && rejection.code() == HelloReply.Code.WRONG_IDENTITY;
     }
 
     private static HelloReply.Refused createHelloRejection(HelloReply.Code code, String message) {

@@ -76,10 +76,10 @@ final class NodeIdentityTest {
         assertThat(refusal == null ? null : refusal.message()).isEqualTo(expected);
     }
 
-    @Test
-    void clientWithoutACommonVersionIsRefused() {
-        int next = Hello.VERSION + 1;
-        Hello hello = new Hello(Hello.Role.CLIENT, "c", 0, "test", 0, next, next, 0, "data", "", 0);
+    @ParameterizedTest
+    @ValueSource(ints = {Hello.OLDEST_VERSION - 1, Hello.VERSION + 1})
+    void clientWithoutACommonVersionIsRefused(int version) {
+        Hello hello = new Hello(Hello.Role.CLIENT, "c", 0, "test", 0, version, version, 0, "data", "", 0);
         assertThat(self.validateHello(hello, true).code()).isEqualTo(HelloReply.Code.WRONG_VERSION);
     }
 
@@ -106,6 +106,12 @@ final class NodeIdentityTest {
 
         assertThat(self.validateHelloReply(reply, TOPOLOGY.node(2)) == null).isEqualTo(isTrusted);
         assertThat(peers.lifetimeId()).isEqualTo(isTrusted ? 42 : 0);
+    }
+
+    @Test
+    void refusalOfAPeerIsReportedWithItsReason() {
+        HelloReply reply = new HelloReply.Refused(HelloReply.Code.FORBIDDEN, "n2 requires a token");
+        assertThat(self.validateHelloReply(reply, TOPOLOGY.node(2))).endsWith("n2 requires a token");
     }
 
     @ParameterizedTest

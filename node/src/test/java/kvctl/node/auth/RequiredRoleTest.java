@@ -33,6 +33,12 @@ class RequiredRoleTest {
     }
 
     @Test
+    void dataRoleMayReadAndWriteButNotAdminister() {
+        assertThat(Stream.of(AccessPolicy.Role.values()).filter(AccessPolicy.Role.DATA::includes))
+                .containsExactly(AccessPolicy.Role.NOBODY, AccessPolicy.Role.READ, AccessPolicy.Role.DATA);
+    }
+
+    @Test
     void accessWithoutATokenDoesNotCountAsAKnownToken() throws IOException {
         AccessPolicy policy = AccessPolicy.fromTokens("admin", "", "read");
         assertThat(Stream.of("admin", "read", "", "wrong").filter(policy::isKnownToken))

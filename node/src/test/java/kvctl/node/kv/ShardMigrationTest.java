@@ -216,6 +216,32 @@ class ShardMigrationTest {
                 .isEqualTo(3);
     }
 
+    /** The first group has cached the session as it was before the shard left. */
+    @Test
+    void E7_returnedShardDeduplicatesTheWritesOfItsAbsence() {
+        source.apply(appendRequest(requestId(1, 1), "{a}", "x"));
+        moveShard(source, KvFixture.GROUP, target, 2, 2);
+        Request.Write whileAway = appendRequest(requestId(1, 2), "{a}", "y");
+        target.applyOne(whileAway);
+        moveShard(target, 2, source, KvFixture.GROUP, 3);
+
+        assertThat(((Response.Written) source.applyOne(whileAway)).version()).isEqualTo(2);
+        assertThat(source.getString("{a}")).isEqualTo("xy");
+    }
+
+    private static void moveShard(KvFixture from, int fromId, KvFixture to, int toId, long number) {
+        from.applyOne(MigrationCommand.encodeCopyCommand(SHARD, number, toId));
+        from.applyOne(MigrationCommand.encodeFreezeCommand(SHARD, number));
+        while (!to.machine().servesShard(SHARD)) {
+            byte[] cursor = to.machine().shardState(SHARD).cursor();
+            ShardChunk chunk = from.machine().readMigrationChunk(SHARD, number, cursor, CHUNK_BYTES);
+            assertThat(to.applyOne(MigrationCommand.encodeInstallCommand(chunk, fromId)))
+                    .isEqualTo(OK);
+        }
+        assertThat(from.applyOne(MigrationCommand.encodeDropCommand(SHARD, number)))
+                .isEqualTo(OK);
+    }
+
     @Test
     void E7_E4_sessionEvictedDuringMigrationStaysExpiredAtTarget() {
         KvFixture from = new KvFixture(2);

@@ -83,7 +83,7 @@ final class SyncCallsTest {
                         "-fyo",
                         trace.toString(),
                         "-e",
-                        "trace=/^(write|fsync|rename|unlink)",
+                        "trace=/^(write|[fm]sync|rename|unlink)",
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "-cp",
                         System.getProperty("java.class.path"),
@@ -103,6 +103,9 @@ final class SyncCallsTest {
                 .isEqualTo("fsync data, fsync promises, fsync data, write promises, fsync promises, "
                         + "write value.new, fsync value.new, rename value.new, fsync data, "
                         + "write 0.new, fsync 0.new, rename 0.new, fsync data, unlink 0, fsync data");
+        assertThat(Files.readString(trace))
+                .as("the sync of the memory-mapped durability mark")
+                .containsPattern("msync\\(.*, 16, MS_SYNC");
     }
 
     /** Performs the operations that are traced. */
@@ -110,6 +113,7 @@ final class SyncCallsTest {
         FileMetadataStore metadata = new FileMetadataStore(Path.of(args[0]), DiskFaultHook.NONE);
         metadata.writeHardStateSlot(0, new byte[1]);
         metadata.writeValue("value", new byte[1]);
+        metadata.syncDurabilityMark();
         FileWalSegments segments = new FileWalSegments(Path.of(args[0]), SEGMENT_BYTES, DiskFaultHook.NONE);
         segments.addFile();
         segments.deleteAllFiles();
