@@ -68,6 +68,7 @@ final class ShardsViewIT {
             assertKeysHashAsInJava();
             assertKeysStayText();
             assertReplayedWritesAreNotCounted();
+            assertCloseMovesAreAddedUp();
             moveShardThroughFreeze(Shards.forKey(Bytes.fromText("pune"), SHARDS));
             addGroupAfterSeeingPlan();
             // The migrations have not added to the one write of a client.
@@ -104,6 +105,12 @@ final class ShardsViewIT {
             assertThat(page.evaluate("document.getElementById('ran').childElementCount"))
                     .isEqualTo("0");
         }
+    }
+
+    private void assertCloseMovesAreAddedUp() {
+        assertThat(page.evaluate("import('./time.js').then(time => time.mergeMarkers([0, 10, 20, 9000]"
+                        + ".map(at => ({at, text: '1 shard moved', shards: 1}))).map(marker => marker.text).join())"))
+                .isEqualTo("3 shards moved,1 shard moved");
     }
 
     /** Checks the chart's count for a leader whose term begins at index 501, before and after it applies that entry. */

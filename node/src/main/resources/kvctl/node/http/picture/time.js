@@ -182,8 +182,11 @@ export class TimelineView {
   }
 }
 
-/** Joins consecutive markers that repeat a text, or that report the same state of several nodes, such as those of a zone. */
-function mergeMarkers(markers) {
+/**
+ * Joins consecutive markers that count moved shards, that repeat a text, or that report the same state of several nodes,
+ * such as those of a zone.
+ */
+export function mergeMarkers(markers) {
   const merged = [];
   for (const marker of markers) {
     const last = merged.at(-1);
@@ -192,6 +195,9 @@ function mergeMarkers(markers) {
       last.names = [...new Set([...last.names, ...marker.names])];
       const subject = last.names.length > 3 ? formatCount(last.names.length, 'node') : truncate(last.names.join(', '), 160, 16);
       last.text = last.names.length > 1 ? `${subject} ${last.state}` : last.text;
+    } else if (isClose && marker.shards && last.shards) {
+      last.shards += marker.shards;
+      last.text = `${formatCount(last.shards, 'shard')} moved`;
     } else if (!isClose || marker.text !== last.text) {
       merged.push(marker);
     }
@@ -288,7 +294,7 @@ function toMarker(scene, event, lastReportedAt) {
     return {at: event.at, text: `${nodeName} misbehaves`, kind: 'bad'};
   }
   if (event.kind === 'shards' && !scene.group) {
-    return {at: event.at, text: `${formatCount(event.value, 'shard')} moved`, kind: 'plain'};
+    return {at: event.at, text: `${formatCount(event.value, 'shard')} moved`, kind: 'plain', shards: event.value};
   }
   if (scene.group && !scene.members.some(node => node.id === event.node)) {
     return null;
