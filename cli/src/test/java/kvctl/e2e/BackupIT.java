@@ -138,6 +138,7 @@ final class BackupIT {
         kvctl.run("-e", "restart n1 --wait 0", "-e", "cluster repair n2").assertSuccess();
         kvctl.run("cluster", "verify").assertSuccess();
         kvctl.run("stop", "n1").assertSuccess();
+        assertThat(kvctl.run("cluster", "verify").assertExitCode(4).err()).contains("kvctl start n1");
         assertThat(kvctl.run("cluster", "repair", "n2").assertExitCode(9).err()).contains("Nothing was done.");
     }
 

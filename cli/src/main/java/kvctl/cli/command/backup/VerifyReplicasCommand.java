@@ -130,8 +130,9 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.UNREACHABLE,
                     "Not compared: " + String.join(" ", errorsByNode.values()),
-                    "kvctl cluster logs " + node + " shows whether it found corrupt data; kvctl cluster repair " + node
-                            + " makes it copy everything from the others");
+                    "if " + node + " was stopped or killed, kvctl start " + node + " starts it\n"
+                            + "otherwise, kvctl cluster logs " + node + " shows whether it found corrupt data;"
+                            + " kvctl cluster repair " + node + " makes it copy everything from the others");
         }
         if (!skipped.isEmpty()) {
             throw wait.failure(ExitCode.UNREACHABLE, "Not compared: " + String.join(" ", skipped.values()));
