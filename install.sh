@@ -22,10 +22,9 @@ usage: ./install.sh [--prefix DIR] [--library] [--test [--long | --soak]] [--hel
              processes; does not install kvctl.
   --long     with --test: runs the static checks and all tests that CI runs, and
              first installs tmux, zsh, Chromium, Python, Redis, iproute2, HAProxy,
-             strace, Node.js and npm if they are missing, and Wine with a Windows
-             JDK if it can.
+             strace, Node.js and npm if they are missing.
   --soak     like --long, with new seeds, all variants and the longest tests. It
-             also installs Prometheus.
+             also installs Prometheus, and Wine with a Windows JDK if it can.
 END
 }
 

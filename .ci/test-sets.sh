@@ -70,8 +70,10 @@ install_wine() {
 }
 
 run_test_set() {
-  if [ "$tests" != short ]; then
+  if [ "$tests" = soak ]; then
     install_wine || info "skipping the tests under Wine, which need x86-64 Linux, Wine and micromamba"
+  fi
+  if [ "$tests" != short ]; then
     .ci/check-js
     .ci/check --all
     # Maven continues after failed tests, so that all modules report theirs.

@@ -26,6 +26,7 @@ jobs:
             target/test.log
             **/target/*-reports/*.txt
 
+  # Users keep the sources in directories such as "My Courses".
   path-with-space:
     runs-on: ubuntu-latest
     timeout-minutes: 40

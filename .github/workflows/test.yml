@@ -17,7 +17,6 @@ jobs:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # The upgrade test builds the previous release.
-      - uses: mamba-org/setup-micromamba@v2 # It installs the JDK for the tests under Wine.
       # The tests on network namespaces need root.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
       - uses: actions/upload-artifact@v7

@@ -130,15 +130,19 @@ final class LectureIT {
         assertThat(captureState()).isEqualTo(initialState);
     }
 
+    /** Outside the soak set, returns the two lessons that no simulation can run, and one or two of each lecture. */
     static List<String> lessons() {
         String selected = System.getProperty("kvctl.lessons");
-        return selected != null
-                ? List.of(selected.split(","))
-                : Lesson.loadStandardLessons().stream()
-                        .map(Lesson::name)
-                        .filter(name ->
-                                !name.equals("figure-8")) // It needs five nodes; see RaftPictureIT and LessonIT.
-                        .toList();
+        if (selected != null) {
+            return List.of(selected.split(","));
+        }
+        if (!IS_SOAK && SCREENSHOT_DIR == null && PHONE_DIR == null) {
+            return List.of("commit", "two-nodes", "lock", "join", "move");
+        }
+        return Lesson.loadStandardLessons().stream()
+                .map(Lesson::name)
+                .filter(name -> !name.equals("figure-8")) // It needs five nodes; see RaftPictureIT and LessonIT.
+                .toList();
     }
 
     @ParameterizedTest

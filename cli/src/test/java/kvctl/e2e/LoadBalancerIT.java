@@ -66,7 +66,8 @@ final class LoadBalancerIT {
         await().atMost(Duration.ofMinutes(1))
                 .until(() -> server.run("kvctl scan check:").contains("\ncheck:"));
         assertThat(check).isNotDone();
-        while (!check.isDone()) {
+        // On a busy machine, endless kills would keep the check from finishing.
+        for (int kills = 0; kills < 4 && !check.isDone(); kills++) {
             server.run("kvctl -e 'kill leader' -e 'put a 1' -e 'mend' -e 'wait healthy'");
         }
         assertThat(check.get()).contains("\nok\t");

@@ -1,6 +1,5 @@
 package kvctl.e2e;
 
-import static kvctl.TestSet.IS_SOAK;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -46,8 +45,8 @@ final class PlatformsIT {
         assertAllPassed(run(Path.of("."), command));
     }
 
-    /** The session stores and recovers data, so only the soak set adds the unit tests of the storage. */
     @Test
+    @Tag("soak")
     void sessionAndStorageTestsPassUnderWine() throws Exception {
         assumeTrue(
                 Files.exists(WINDOWS_JAVA)
@@ -68,9 +67,7 @@ final class PlatformsIT {
             }
             assertAllPassed(runUnderWine(
                     drive.resolve("cli"), "none", PortableSessionIT.class.getName(), WindowsIT.class.getName()));
-            if (IS_SOAK) {
-                assertAllPassed(runUnderWine(drive.resolve("storage"), "ci|soak", "kvctl.storage"));
-            }
+            assertAllPassed(runUnderWine(drive.resolve("storage"), "ci|soak", "kvctl.storage"));
         } finally {
             run(temp, List.of("wineserver", "-k")); // This ends only the processes of the test's prefix.
             run(temp, List.of("wineserver", "-w"));
