@@ -224,6 +224,9 @@ final class ReadmeIT {
     private String toReplScript(MarkdownPage page) {
         StringBuilder script = new StringBuilder();
         for (MarkdownPage.CommandBlock block : page.commandBlocks()) {
+            if (block.lines().stream().anyMatch(line -> line.matches("(curl|redis-cli|java) .*"))) {
+                continue; // Its commands would read what another program has written.
+            }
             script.append("# ").append(block.location()).append('\n');
             for (String line : adaptCommandsForTest(block.lines())) {
                 boolean isLast = line.equals(block.lines().get(block.lines().size() - 1));
