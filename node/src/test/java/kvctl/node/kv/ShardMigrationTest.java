@@ -232,12 +232,7 @@ class ShardMigrationTest {
     private static void moveShard(KvFixture from, int fromId, KvFixture to, int toId, long number) {
         from.applyOne(MigrationCommand.encodeCopyCommand(SHARD, number, toId));
         from.applyOne(MigrationCommand.encodeFreezeCommand(SHARD, number));
-        while (!to.machine().servesShard(SHARD)) {
-            byte[] cursor = to.machine().shardState(SHARD).cursor();
-            ShardChunk chunk = from.machine().readMigrationChunk(SHARD, number, cursor, CHUNK_BYTES);
-            assertThat(to.applyOne(MigrationCommand.encodeInstallCommand(chunk, fromId)))
-                    .isEqualTo(OK);
-        }
+        finishMigration(from, fromId, to, number);
         assertThat(from.applyOne(MigrationCommand.encodeDropCommand(SHARD, number)))
                 .isEqualTo(OK);
     }
@@ -565,9 +560,14 @@ class ShardMigrationTest {
 
     /** Installs the remaining chunks of the frozen shard in the target group. */
     private void finishMigration() {
-        while (!target.machine().servesShard(SHARD)) {
-            assertThat(target.applyOne(
-                            MigrationCommand.encodeInstallCommand(readChunk(targetCursor()), KvFixture.GROUP)))
+        finishMigration(source, KvFixture.GROUP, target, 2);
+    }
+
+    private static void finishMigration(KvFixture from, int fromId, KvFixture to, long number) {
+        while (!to.machine().servesShard(SHARD)) {
+            byte[] cursor = to.machine().shardState(SHARD).cursor();
+            ShardChunk chunk = from.machine().readMigrationChunk(SHARD, number, cursor, CHUNK_BYTES);
+            assertThat(to.applyOne(MigrationCommand.encodeInstallCommand(chunk, fromId)))
                     .isEqualTo(OK);
         }
     }
