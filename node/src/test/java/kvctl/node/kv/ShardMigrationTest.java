@@ -20,6 +20,7 @@ import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
+import kvctl.protocol.KeyEvent;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -227,6 +228,35 @@ class ShardMigrationTest {
 
         assertThat(((Response.Written) source.applyOne(whileAway)).version()).isEqualTo(2);
         assertThat(source.getString("{a}")).isEqualTo("xy");
+    }
+
+    /** Only a shard whose clock has started takes its events along, because older releases cannot decode them. */
+    @Test
+    void T5_watchResumesAtTheTargetFromAVersionBeforeTheMigration() {
+        source.applyOne(source.machine().shardClocks().encodeClockTick(SHARD, 1));
+        source.apply(
+                putRequest(requestId(1, 1), "{a}1", "x"),
+                putRequest(requestId(1, 2), "{a}2", "y"),
+                deleteRequest(requestId(1, 3), "{a}1"));
+        moveShard(source, KvFixture.GROUP, target, 2, 2);
+        target.apply(putRequest(requestId(1, 4), "{a}3", "z"));
+
+        Request.Watch watch = new Request.Watch(SHARD, KeyEvent.Scope.PREFIX, START, 0, 0);
+        assertThat(((Response.Events) target.machine().reader().readWatchEvents(watch, 1)).events())
+                .extracting(event -> event.version() + " " + KvFixture.decodeUtf8(event.key()))
+                .containsExactly("2 {a}2", "3 {a}1", "4 {a}3");
+    }
+
+    @Test
+    void stateOfADroppedShardDoesNotDependOnItsWrites() {
+        KvFixture other = new KvFixture();
+        source.apply(putRequest(requestId(1, 1), "{a}", "x"), putRequest(requestId(2, 1), "{a}", "y"));
+        other.apply(deleteRequest(requestId(3, 1), "{a}"), deleteRequest(requestId(3, 2), "{a}"));
+        for (KvFixture group : List.of(source, other)) {
+            moveShard(group, KvFixture.GROUP, new KvFixture(2, 100, new TreeSet<>()), 2, 2);
+        }
+
+        assertThat(source.machine().stateHash()).isEqualTo(other.machine().stateHash());
     }
 
     private static void moveShard(KvFixture from, int fromId, KvFixture to, int toId, long number) {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import kvctl.client.KvClient;
+import kvctl.node.control.ControlMessage;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
@@ -41,6 +42,12 @@ class MembershipChangeScenarioTest {
         load.stop();
         cluster.awaitQuiescenceAndVerify(LONG_TIMEOUT_MS);
         load.runFinalChecks();
+    }
+
+    private static void writeToEveryGroup(SimKvCluster cluster, KvClient client) {
+        for (int i = 0; i < 20; i++) {
+            cluster.await(client.putAsync(new byte[] {(byte) i}, new byte[1]), LONG_TIMEOUT_MS);
+        }
     }
 
     private static List<Integer> voterNodeIds(SimKvCluster cluster, String group) {
@@ -175,6 +182,22 @@ class MembershipChangeScenarioTest {
         SimAdmin.awaitDesiredMembership(cluster, LONG_TIMEOUT_MS);
     }
 
+    /** A second process with an empty directory, such as one started by mistake, claims to be a running node. */
+    @Test
+    void D11_secondProcessDoesNotReplaceTheReplicasOfARunningNode() {
+        SimKvCluster cluster = startCluster(1);
+        cluster.runFor(1_000);
+        SimServer leader = cluster.server(cluster.leaderId(ShardMap.CONTROLLER));
+        int nodeId = leader.nodeId() % 3 + 1;
+        long revision = leader.core().shardMap().revision();
+
+        ControlMessage report = new ControlMessage.DiskLossReport(nodeId, 77, leader.nodeId());
+        leader.enqueueTask(nowMs -> leader.core().receive(leader.nodeId(), report, nowMs));
+        cluster.runFor(1_000);
+
+        assertThat(leader.core().shardMap().revision()).isEqualTo(revision);
+    }
+
     /**
      * All target nodes of a membership change fail permanently. The current members must keep serving the group, and it
      * must be possible to assign it to other nodes.
@@ -188,9 +211,7 @@ class MembershipChangeScenarioTest {
             SimAdmin.reconfigure(cluster, newReplicaPlacementChange(group, 4, 5), LONG_TIMEOUT_MS);
             cluster.runFor(1_000);
             KvClient client = cluster.newClient().kv();
-            for (int i = 0; i < 20; i++) {
-                cluster.await(client.putAsync(new byte[] {(byte) i}, new byte[1]), LONG_TIMEOUT_MS);
-            }
+            writeToEveryGroup(cluster, client);
             SimAdmin.reconfigure(cluster, SimAdmin.newJoinGroupChange("g3", 1, 2, 3), LONG_TIMEOUT_MS);
             SimAdmin.awaitMigrations(cluster, LONG_TIMEOUT_MS);
             cluster.await(
@@ -198,6 +219,22 @@ class MembershipChangeScenarioTest {
                     LONG_TIMEOUT_MS);
             SimAdmin.awaitDesiredMembership(cluster, LONG_TIMEOUT_MS);
         }
+    }
+
+    @Test
+    void M5_voterIsNotRemovedWhileTheOthersHaveNoQuorumWithoutIt() {
+        SimKvCluster cluster = startCluster(1);
+        cluster.runFor(500);
+        cluster.crashNode(2);
+        cluster.runFor(2_000);
+        SimAdmin.reconfigure(cluster, newReplicaPlacementChange("g1", 1, 2), LONG_TIMEOUT_MS);
+        cluster.runFor(3_000);
+        writeToEveryGroup(cluster, cluster.newClient().kv());
+        assertThat(voterNodeIds(cluster, "g1")).containsExactly(1, 2, 3);
+
+        cluster.startNode(2);
+        SimAdmin.awaitDesiredMembership(cluster, LONG_TIMEOUT_MS);
+        assertThat(voterNodeIds(cluster, "g1")).containsExactly(1, 2);
     }
 
     /** A removed node disappears from the shard map, and its id is never reused. */
