@@ -12,6 +12,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import kvctl.protocol.Configuration;
+import kvctl.protocol.MigrationPhase;
+import kvctl.protocol.Request;
 import kvctl.protocol.ShardStatus;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -32,9 +34,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  * migration must complete without the killed node, every append must be stored once and in order, and no client may see
  * an error. Once the killed node is back, no node of the source group may have any data of the shard.
  *
- * <p>The test reaches each step as follows. The throttle holds the migration while rows are copied. It never holds a
- * frozen shard, because no group serves that shard, so the victim is killed as soon as that state is observed. The
- * later steps would also finish within milliseconds, so the test pauses the only nodes that can complete them: first
+ * <p>The test reaches each step as follows. The throttle holds the migration while rows are copied, and a pause in the
+ * freeze phase holds the frozen shard. For the later steps, the test pauses the only nodes that can complete them: first
  * all controller nodes, so that they do not learn that the shard is installed, and then all source nodes, so that they
  * do not drop it. These nodes are resumed after the victim has been killed.
  */
@@ -42,15 +43,13 @@ import org.junit.jupiter.params.provider.MethodSource;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 final class MigrationFaultsIT {
     private static final int SHARD_COUNT = 8;
-    private static final int LARGE_SHARD = 0;
-    private static final int SMALL_SHARD = 1;
+    private static final int SHARD = 0;
     private static final int NODE_COUNT = IS_SOAK ? 9 : 3;
     private static final int[] CONTROLLER_NODES = {1, 2, 3};
     private static final List<String> GROUPS = List.of("g1", "g2");
     private static final int VALUE_COUNT = 64;
     private static final int VALUE_BYTES = 16 << 10;
-    private static final long LARGE_BYTES_PER_S = 384 << 10;
-    private static final long SMALL_BYTES_PER_S = 256;
+    private static final long BYTES_PER_S = 384 << 10;
     private static final long PAUSE_MS = 20;
 
     /**
@@ -129,7 +128,7 @@ final class MigrationFaultsIT {
         for (int i = 0; i < VALUE_COUNT; i++) {
             puts.add(cluster.client()
                     .putAsync(
-                            ShardedTestCluster.keyInShard(LARGE_SHARD, SHARD_COUNT, "value-" + i)
+                            ShardedTestCluster.keyInShard(SHARD, SHARD_COUNT, "value-" + i)
                                     .getBytes(UTF_8),
                             value));
         }
@@ -141,24 +140,25 @@ final class MigrationFaultsIT {
         cluster.close();
     }
 
-    /** Identifies one shard migration: the shard, its source and target groups, and the configuration number. */
-    private record Migration(int shardId, Configuration.Group source, Configuration.Group target, long number) {}
+    /** Identifies one migration of the shard: its source and target groups, and the configuration number. */
+    private record Migration(Configuration.Group source, Configuration.Group target, long number) {}
 
     @ParameterizedTest(name = "{0}: kill -9 of the leader of the {1}")
     @MethodSource("cases")
     void migrationCompletesAfterLeaderIsKilled(MigrationStep step, VictimGroup victim) throws Exception {
         caseCount++;
         cluster.awaitAllReplicasKnowLeader();
-        int shardId = step == MigrationStep.FROZEN ? SMALL_SHARD : LARGE_SHARD;
-        startWriters(shardId);
-        cluster.setMigrationPauseAndRate(false, step == MigrationStep.FROZEN ? SMALL_BYTES_PER_S : LARGE_BYTES_PER_S);
-        Migration move = startMigration(shardId);
+        startWriters();
+        MigrationPhase pauseAt = step == MigrationStep.FROZEN ? MigrationPhase.FREEZE : null;
+        Request.SteerMoves settings = new Request.SteerMoves(false, BYTES_PER_S, pauseAt, -1);
+        cluster.client().await(cluster.client().admin().updateMigrationSettingsAsync(settings));
+        Migration move = startMigration();
         List<Integer> stopped = new ArrayList<>();
         int killedNode = advanceMigrationToStep(step, victim, move, stopped);
         while (killedNode == STEP_MISSED) {
             cluster.awaitMigrated();
             awaitShardDropped(move);
-            move = startMigration(shardId);
+            move = startMigration();
             killedNode = advanceMigrationToStep(step, victim, move, stopped);
         }
         long killedNanos = System.nanoTime();
@@ -175,7 +175,7 @@ final class MigrationFaultsIT {
         awaitShardDropped(move);
         awaitMoreAcknowledgedWrites();
         int target = move.target().groupId();
-        awaitCondition(() -> cluster.fetchShardMap().shardGroups()[shardId] == target);
+        awaitCondition(() -> cluster.fetchShardMap().shardGroups()[SHARD] == target);
         long movingGapMs = longestAckGapMs(migratingWriters);
         long othersGapMs = longestAckGapMs(otherWriters);
         migratingWriters.forEach(SequenceAppender::stopAndVerify);
@@ -199,13 +199,13 @@ final class MigrationFaultsIT {
         }
     }
 
-    private void startWriters(int shardId) {
+    private void startWriters() {
         migratingWriters.clear();
         otherWriters.clear();
         for (int i = 0; i < 3; i++) {
             String name = "case-" + caseCount + "-writer-" + i;
             migratingWriters.add(SequenceAppender.start(
-                    cluster.client(), ShardedTestCluster.keyInShard(shardId, SHARD_COUNT, name), PAUSE_MS));
+                    cluster.client(), ShardedTestCluster.keyInShard(SHARD, SHARD_COUNT, name), PAUSE_MS));
             otherWriters.add(SequenceAppender.start(
                     cluster.client(), ShardedTestCluster.keyInShard(2 + i * 2, SHARD_COUNT, name), PAUSE_MS));
         }
@@ -239,12 +239,12 @@ final class MigrationFaultsIT {
                 .orElseThrow();
     }
 
-    private Migration startMigration(int shardId) {
+    private Migration startMigration() {
         Configuration before = cluster.latestConfiguration();
-        Configuration.Group source = before.group(before.shardGroups()[shardId]);
+        Configuration.Group source = before.group(before.shardGroups()[SHARD]);
         String to = GROUPS.get(0).equals(source.name()) ? GROUPS.get(1) : GROUPS.get(0);
-        Configuration after = cluster.moveShard(shardId, to);
-        return new Migration(shardId, source, after.group(to), after.number());
+        Configuration after = cluster.moveShard(SHARD, to);
+        return new Migration(source, after.group(to), after.number());
     }
 
     /**
@@ -262,12 +262,7 @@ final class MigrationFaultsIT {
             case IN_THE_ROWS ->
                 awaitShardState(
                         move.target(), move, "receiving", shard -> shard.copiedBytes() > shard.totalBytes() / 3);
-            // The shard is frozen: no group serves it. The test cannot hold the migration at this step, so the leader
-            // is killed when that state is first observed or just after, if it is observed at all. The simulator hits
-            // this step exactly (MigrationLeaderFailureTest).
-            case FROZEN ->
-                awaitShardState(move.source(), move, "frozen", shard -> true)
-                        && !hasShardState(move.target(), move, "serving", shard -> true);
+            case FROZEN -> awaitShardState(move.source(), move, "frozen", shard -> true);
         };
         if (!observed) {
             return STEP_MISSED;
@@ -328,7 +323,7 @@ final class MigrationFaultsIT {
     private boolean hasShardState(
             Configuration.Group group, Migration move, String state, Predicate<ShardStatus> condition) {
         return group.nodeIds().stream().anyMatch(node -> {
-            ShardStatus shard = cluster.queryShardStatus(node, move.shardId(), group.groupId());
+            ShardStatus shard = cluster.queryShardStatus(node, SHARD, group.groupId());
             return shard != null
                     && shard.state().equals(state)
                     && shard.number() == move.number()
@@ -345,7 +340,6 @@ final class MigrationFaultsIT {
     }
 
     private static boolean isSourceCopyOfMigratingShard(Migration move, ShardStatus shard) {
-        return shard.shardId() == move.shardId()
-                && shard.groupId() == move.source().groupId();
+        return shard.shardId() == SHARD && shard.groupId() == move.source().groupId();
     }
 }
