@@ -13,6 +13,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import kvctl.cli.BuildArtifacts;
 import kvctl.cli.command.script.FaultScript;
 import kvctl.cli.core.syntax.CliText;
@@ -47,6 +48,12 @@ final class CommandCompatibilityIT {
      * from the same state each time, only a difference that persists is attributed to the release.
      */
     private static final int MAX_ATTEMPTS = 3;
+
+    /**
+     * Other examples need the node that one of these removes. The rest name several groups, and the releases agree on
+     * such a command only if it changes all of them (see the upgrade notes).
+     */
+    private static final Pattern LAST_EXAMPLES = Pattern.compile("node remove|(join|leave) g\\d g\\d");
 
     private static ReleaseFixture previous;
     private static ReleaseFixture current;
@@ -107,8 +114,8 @@ final class CommandCompatibilityIT {
         for (Kind kind : kinds) {
             List<HelpExample> examples = all.stream()
                     .filter(example -> example.kind() == kind)
-                    // Other examples need the node that this one removes.
-                    .sorted(Comparator.comparing(example -> example.line().contains("node remove")))
+                    .sorted(Comparator.comparing(
+                            example -> LAST_EXAMPLES.matcher(example.line()).find()))
                     .toList();
             int attempts = kind == Kind.KEYS_AND_VIEWS || kind == Kind.FAULTS ? MAX_ATTEMPTS : 1;
             int successes = 0;
