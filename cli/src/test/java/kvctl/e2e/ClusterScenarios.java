@@ -26,6 +26,7 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -177,18 +178,20 @@ final class ClusterScenarios {
 
         @Test
         void invalidGroupsAndShardsAreRejected(LocalCluster cluster) {
-            assertThatIllegalArgumentException()
-                    .isThrownBy(() -> cluster.leave("g9"))
-                    .withMessageContaining("the groups are g1");
-            assertThatIllegalArgumentException()
-                    .isThrownBy(() -> cluster.move(4, "g1"))
-                    .withMessageContaining("0 to 3");
-            assertThatIllegalArgumentException()
-                    .isThrownBy(() -> cluster.move(-1, "g1"))
-                    .withMessageContaining("0 to 3");
-            assertThatIllegalArgumentException().isThrownBy(() -> cluster.leave("g1"));
-            assertThatIllegalArgumentException().isThrownBy(() -> cluster.join("g1", "n1"));
-            assertThatIllegalArgumentException().isThrownBy(() -> cluster.join("g2"));
+            assertRejected(() -> cluster.leave("g9"), "the groups are g1");
+            assertRejected(() -> cluster.move(4, "g1"), "0 to 3");
+            assertRejected(() -> cluster.move(-1, "g1"), "0 to 3");
+            assertRejected(() -> cluster.leave("g1"), "g1");
+            assertRejected(() -> cluster.join("g1", "n1"), "g1");
+            assertRejected(() -> cluster.join("g2"), "g2");
+        }
+
+        /** Repeats the change, because its outcome is rightly unknown if an election made the client send it twice. */
+        private static void assertRejected(ThrowingCallable change, String message) {
+            await().atMost(1, TimeUnit.MINUTES)
+                    .untilAsserted(() -> assertThatIllegalArgumentException()
+                            .isThrownBy(change)
+                            .withMessageContaining(message));
         }
 
         @Nested
