@@ -7,15 +7,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import kvctl.TestSet;
 import kvctl.cli.BlockedCommands;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs those of the {@link BlockedCommands} that need real processes. Only the soak set runs all of them. */
@@ -30,10 +31,8 @@ final class BlockedCommandsIT {
     private KvctlRunner kvctl;
 
     static Stream<Arguments> cases() {
-        return !TestSet.IS_SOAK
-                ? Stream.of(Arguments.of("isolate n3", "node replace n3"), Arguments.of("pause n3", "cluster verify"))
-                : BlockedCommands.SITUATIONS.stream()
-                        .flatMap(situation -> BlockedCommands.REAL.stream().map(line -> Arguments.of(situation, line)));
+        return BlockedCommands.SITUATIONS.stream()
+                .flatMap(situation -> BlockedCommands.REAL.stream().map(line -> Arguments.of(situation, line)));
     }
 
     @BeforeEach
@@ -52,8 +51,20 @@ final class BlockedCommandsIT {
     }
 
     @ParameterizedTest
-    @MethodSource("cases")
+    @CsvSource({"isolate n3, node replace n3", "pause n3, cluster verify"})
     void commandEndsWithinItsBound(String situation, String line) throws Exception {
+        assertCommandEnds(situation, line, false);
+    }
+
+    @ParameterizedTest
+    @MethodSource("cases")
+    @Tag("soak")
+    @Tag("alone") // Among other tests' nodes, the start of a JVM can take longer than a command may be silent.
+    void everyCommandReportsItsWaitAndEnds(String situation, String line) throws Exception {
+        assertCommandEnds(situation, line, true);
+    }
+
+    private void assertCommandEnds(String situation, String line, boolean isSilenceLimited) throws Exception {
         for (String command : BlockedCommands.split("checkpoint save a; " + situation + "; put k 1; wait writable")) {
             kvctl.run("-e", command).assertSuccess();
         }
@@ -65,7 +76,7 @@ final class BlockedCommandsIT {
                 : kvctl.startCommand("--timeout", "2s", "-e", bounded);
 
         try {
-            if (!running.process().waitFor(MAX_SILENCE_S, TimeUnit.SECONDS) && TestSet.IS_SOAK) {
+            if (!running.process().waitFor(MAX_SILENCE_S, TimeUnit.SECONDS) && isSilenceLimited) {
                 assertThat(running.readStderr() + Files.readString(running.out()))
                         .as("the output so far")
                         .isNotEmpty();
