@@ -402,7 +402,7 @@
             <configuration>
               <skipITs>${skipAloneTests}</skipITs>
               <groups>alone</groups>
-              <excludedGroups>swarm,${excludedTags}</excludedGroups>
+              <excludedGroups>exclusive,${excludedTags}</excludedGroups>
               <forkCount>2</forkCount>
               <!-- This order starts the longest tests first, so that neither fork is idle at the end. -->
               <runOrder>alphabetical</runOrder>
@@ -411,14 +411,14 @@
             </configuration>
           </execution>
           <execution>
-            <!-- The swarm test saturates the CPUs and allows no elections, so no other test may run beside it. -->
-            <id>swarm</id>
+            <!-- These tests saturate the CPUs, and the swarm test allows no elections, so they run one at a time. -->
+            <id>exclusive</id>
             <goals>
               <goal>integration-test</goal>
             </goals>
             <configuration>
               <skipITs>${skipAloneTests}</skipITs>
-              <groups>swarm</groups>
+              <groups>exclusive</groups>
             </configuration>
           </execution>
           <execution>

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the grader's search of random schedules, which runs up to 40 clusters and needs the whole machine. */
 @Tag("alone")
+@Tag("exclusive")
 final class GraderSearchIT extends GraderTestBase {
     @Tag("soak")
     @Test

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * ({@link ScenarioGenerator}), and every seed checks the same properties ({@link Property}).
  */
 @Tag("alone")
-@Tag("swarm")
+@Tag("exclusive")
 @Timeout(value = 6, unit = TimeUnit.HOURS)
 final class SwarmIT {
     /** The number of clusters that may exist at once. One of them is under load, and the others are becoming idle. */
