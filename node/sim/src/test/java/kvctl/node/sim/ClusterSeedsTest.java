@@ -29,6 +29,9 @@ class ClusterSeedsTest {
     /** The default number of seeds, which together reach every {@link CodeProbe}. */
     private static final int SEEDS = 120;
 
+    /** The number of seeds with zones that together inject every {@link LastingFault}. */
+    private static final int ZONE_SEEDS = 50;
+
     @Test
     void G15_shardsMigrateUnderFaultsWithoutLosingOrDuplicatingWrites() {
         SeedRange range = SeedRange.fromProperties(System.getProperties(), TestSet.IS_SHORT ? SEEDS / 4 : SEEDS);
@@ -94,13 +97,14 @@ class ClusterSeedsTest {
     void M13_M14_automaticPlacementDoesNoHarmAndSettles() {
         ClusterSize zones = new ClusterSize(0, 0, Placement.BALANCED, true);
         FaultCoverage coverage = new FaultCoverage();
-        List<SeedResult> outcomes = SeedRange.fromProperties(System.getProperties(), TestSet.IS_SHORT ? 12 : SEEDS)
+        int seedCount = TestSet.IS_SOAK ? SEEDS : TestSet.IS_SHORT ? 12 : ZONE_SEEDS;
+        List<SeedResult> outcomes = SeedRange.fromProperties(System.getProperties(), seedCount)
                 .seeds()
                 .mapToObj(seed -> ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, zones), coverage))
                 .toList();
         assertThat(SeedResults.formatFailures(outcomes)).isEmpty();
         assertThat(outcomes.get(0).formatReport()).contains("kvctl simulate --trace --zones --seed");
-        if (outcomes.size() >= SEEDS) {
+        if (outcomes.size() >= ZONE_SEEDS) {
             assertThat(coverage.lastingFaults())
                     .contains((Object[]) LastingFault.Kind.values())
                     .contains((Object[]) LastingFault.Onset.values());
