@@ -18,6 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs those of the {@link BlockedCommands} that need real processes. Only the soak set runs all of them. */
 final class BlockedCommandsIT {
@@ -93,6 +94,15 @@ final class BlockedCommandsIT {
         } finally {
             running.process().destroyForcibly();
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"cluster down", "stop n2"})
+    void slowStopIsAnnounced(String line) throws Exception {
+        KvctlRunner.RunningCommand running = kvctl.startCommand("-e", "disk n2 slow 3s", "-e", "put k 1", "-e", line);
+
+        running.awaitExit().assertSuccess();
+        assertThat(running.readStderr()).containsPattern("Waiting for .*n2.* to stop");
     }
 
     @Test

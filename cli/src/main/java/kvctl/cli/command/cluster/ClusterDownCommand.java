@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.launch.ClusterLock;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ConfirmPrompt;
@@ -145,7 +146,7 @@ public final class ClusterDownCommand implements Callable<Integer> {
         List<String> alive = manager.filterAlive(
                 dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList());
         dir.forgetLaunch();
-        int killed = manager.stop(alive, NodeProcessManager.STOP_TIMEOUT_MS).size();
+        int killed = LocalNodeProcesses.stopOrKill(shell, dir, alive).size();
         manager.stopProgramHost();
         if (purge) {
             dir.delete();

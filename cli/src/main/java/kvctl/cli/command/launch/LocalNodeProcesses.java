@@ -8,6 +8,7 @@ import java.util.List;
 import kvctl.cli.command.certs.NodeSecurityCheck;
 import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.shell.ClusterDiagnoser;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
@@ -149,9 +150,15 @@ public record LocalNodeProcesses(Shell shell, ClusterDir dir, Topology topology)
         start(nodes, waitMs);
     }
 
+    /** Stops nodes gracefully, which takes long on a slow disk, and returns those that had to be killed. */
+    public static List<String> stopOrKill(Shell shell, ClusterDir dir, List<String> names) throws IOException {
+        return new ClusterWait(shell, String.join(", ", names) + " to stop", obstacles -> List.of())
+                .during(() -> new NodeProcessManager(dir).stop(names, NodeProcessManager.STOP_TIMEOUT_MS));
+    }
+
     @Override
     public void stop(Collection<String> names) throws IOException {
-        List<String> killed = new NodeProcessManager(dir).stop(List.copyOf(names), NodeProcessManager.STOP_TIMEOUT_MS);
+        List<String> killed = stopOrKill(shell, dir, List.copyOf(names));
         if (!killed.isEmpty()) {
             shell.console().printErr(String.join(", ", killed) + " did not stop in time and had to be killed.");
         }

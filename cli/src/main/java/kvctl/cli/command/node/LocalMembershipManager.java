@@ -12,7 +12,6 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.StoredTopology;
-import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.view.Time;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
@@ -117,7 +116,7 @@ final class LocalMembershipManager {
         if (node != null) {
             saveTopology(topology.removing(node.id()));
         }
-        new NodeProcessManager(dir).stop(List.of(name), NodeProcessManager.STOP_TIMEOUT_MS);
+        LocalNodeProcesses.stopOrKill(shell, dir, List.of(name));
         dir.forgetNode(name);
     }
 

@@ -71,7 +71,7 @@ final class NodeReplaceCommand implements Callable<Integer> {
                     cluster.dir(),
                     cluster.topology(),
                     List.of(cluster.topology().node(node.nodeId())));
-            new NodeProcessManager(cluster.dir()).stop(List.of(name), NodeProcessManager.STOP_TIMEOUT_MS);
+            LocalNodeProcesses.stopOrKill(shell, cluster.dir(), List.of(name));
             cluster.dir().forgetNode(name);
             cluster.startNode(cluster.topology().node(node.nodeId()), waitMs);
             return 0;

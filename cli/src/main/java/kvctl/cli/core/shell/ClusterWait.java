@@ -12,6 +12,7 @@ import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.diagnosis.ObstacleFinder;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 import kvctl.protocol.FaultStatus;
 import kvctl.text.Durations;
@@ -101,14 +102,21 @@ public final class ClusterWait {
 
     /** Polls at least once, until the value is accepted or the wait ends, and returns the last value. */
     public <T> T until(Supplier<T> poll, Predicate<? super T> isDone) {
-        shell.clock().later(ANNOUNCEMENT_DELAY_MS, this::announce);
-        try {
+        return during(() -> {
             T value = poll.get();
             while (!isDone.test(value) && shouldContinue()) {
                 shell.sleep(Math.max(MIN_POLL_INTERVAL_MS, Math.min(MAX_POLL_INTERVAL_MS, elapsedMs() / 10)));
                 value = poll.get();
             }
             return value;
+        });
+    }
+
+    /** Runs a step that blocks until its own limit, and announces the wait if the step takes long. */
+    public <T, E extends Exception> T during(Poll.CheckedSupplier<T, E> step) throws E {
+        shell.clock().later(ANNOUNCEMENT_DELAY_MS, this::announce);
+        try {
+            return step.get();
         } finally {
             finish();
         }
