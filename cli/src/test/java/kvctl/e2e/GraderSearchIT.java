@@ -8,11 +8,11 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Tests the grader's search of random schedules, which runs up to 40 clusters and needs the whole machine. */
+/** Tests the grader's search of random schedules, which runs up to 40 clusters. */
 @Tag("alone")
-@Tag("exclusive")
 final class GraderSearchIT extends GraderTestBase {
     @Tag("soak")
+    @Tag("exclusive")
     @Test
     void searchPassesACorrectProgram() throws Exception {
         KvctlRunner.CommandResult result = grade(programWith("envelope+forwards+snapshots"), "Search --seed 1")
@@ -28,6 +28,7 @@ final class GraderSearchIT extends GraderTestBase {
     }
 
     @Tag("soak")
+    @Tag("exclusive")
     @Test
     void searchFindsABugInAProgramThatUsesRpc() throws Exception {
         assertSearchFinds("counts-old-acknowledgements+rpc");

@@ -21,7 +21,6 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs tests with the code for other operating systems: that for macOS on Linux itself, and that for Windows under Wine. */
-@Tag("alone")
 @EnabledOnOs(OS.LINUX)
 final class PlatformsIT {
     private static final Path WINDOWS_JAVA = Path.of("../target/windows-jdk/Library/lib/jvm/bin/java.exe")
@@ -47,6 +46,7 @@ final class PlatformsIT {
 
     @Test
     @Tag("soak")
+    @Tag("alone")
     void sessionAndStorageTestsPassUnderWine() throws Exception {
         assumeTrue(
                 Files.exists(WINDOWS_JAVA)
