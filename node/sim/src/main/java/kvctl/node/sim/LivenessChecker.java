@@ -29,6 +29,12 @@ final class LivenessChecker {
     /** The 20 s of the README, scaled like the election timeout, which is 500 ms on real nodes. */
     private static final int PROMISED_MS = 20_000 * ClusterRunParameters.ELECTION_TIMEOUT_MS / 500;
 
+    /**
+     * The most that the promise is postponed while a faulty node's copies fill a link. The manual exempts such a node,
+     * and the time for which it stays exempt is not scaled.
+     */
+    private static final int MAX_BUSY_MS = 6_000;
+
     /** The limit for changes and watches, for which no time is promised. */
     private static final int LIMIT_MS = 20_000;
 
@@ -181,6 +187,11 @@ final class LivenessChecker {
         return !server.isUp() || server.storage().isReplicaRecovering(groupId);
     }
 
+    private boolean isBusy(int nodeId) {
+        SimServer server = cluster.server(nodeId);
+        return server.isUp() && server.core().load().isBusy();
+    }
+
     private @Nullable RaftStatus findStatus(int nodeId, int groupId) {
         NodeCore core = cluster.server(nodeId).core();
         return core.localGroupIds().contains(groupId) ? core.raftStatus(groupId) : null;
@@ -192,12 +203,15 @@ final class LivenessChecker {
      */
     private boolean retry(String goal, long limitMs, BooleanSupplier attempt) {
         long deadlineUs = nowUs() + 1000 * limitMs;
-        while (!attempt.getAsBoolean()) {
+        long busyUs = 0;
+        for (long startUs = nowUs(); !attempt.getAsBoolean(); cluster.runFor(PAUSE_MS)) {
+            busyUs += minority.nodeIds().stream().anyMatch(this::isBusy) ? nowUs() - startUs : 0;
+            startUs = nowUs();
             if (!minority.nodeIds().isEmpty() && !hasHealthyMajorities(minority.nodeIds())) {
                 return false;
             }
             RuleViolationException.throwUnless(
-                    nowUs() < deadlineUs,
+                    nowUs() < deadlineUs + Math.min(busyUs, 1000L * MAX_BUSY_MS),
                     ClusterRule.LIVENESS,
                     "no %s within %d ms; %s; %s; %s",
                     goal,
@@ -205,7 +219,6 @@ final class LivenessChecker {
                     lastProblem,
                     minority,
                     cluster);
-            cluster.runFor(PAUSE_MS);
         }
         return true;
     }

@@ -61,6 +61,7 @@ final class PlacementChecker implements PlacementLog {
     private long actionCount;
     private long lastActionMs;
     private String lastDecision = "";
+    private long lastDecisionUs;
 
     /** Turns automatic placement on. Must be called before the nodes start. */
     PlacementChecker(SimKvCluster cluster, SimLimits limits) {
@@ -192,6 +193,7 @@ final class PlacementChecker implements PlacementLog {
     public void log(String message) {
         decisionCount++;
         lastDecision = message;
+        lastDecisionUs = nowUs();
         cluster.simulation().trace().addComment(nowUs(), () -> message);
     }
 
@@ -214,11 +216,13 @@ final class PlacementChecker implements PlacementLog {
     }
 
     private void onReplicasPlaced() {
+        // A fault that begins just after a decision can delay its commit until the fault counts as known.
+        boolean isInformed = areFaultsKnown() && lastDecisionUs > faults.lastChangeUs();
         for (ShardMap.Group group : cluster.shardMap().groups()) {
             for (int id : group.nodeIds()) {
                 if (!lastMap.group(group.groupId()).nodeIds().contains(id)) {
                     checkHarmless(
-                            !areFaultsKnown() || oracle.mayReplace(lastMap) || everSilentIds.contains(id),
+                            !isInformed || oracle.mayReplace(lastMap) || everSilentIds.contains(id),
                             "a replica has moved while many nodes are silent");
                     onAction(group.groupId(), cluster.leaderId(group.groupId()), id);
                 }

@@ -130,6 +130,24 @@ class ClusterSeedsTest {
         assertThat(ClusterSimulationRun.run(1_798_956_008_344L).violation()).isNull();
     }
 
+    /** In this seed, a leader with lossy links is exempt from takeovers for seconds, because it has sent a copy. */
+    @Test
+    @Tag("ci")
+    void livenessAllowsForALeaderWhoseCopyFillsALink() {
+        assertThat(ClusterSimulationRun.run(1_799_030_786_678L).violation()).isNull();
+    }
+
+    /** In this seed, a second node crashes between the decision to replace a replica and its commit. */
+    @Test
+    @Tag("ci")
+    void replacementIsNotJudgedByAFaultThatFollowsTheDecision() {
+        ClusterSimulationRun.RunOptions options = ClusterSimulationRun.RunOptions.of(
+                        1_799_030_786_740L, ClusterSize.RANDOM)
+                .withTxnWorkload(true);
+        assertThat(ClusterSimulationRun.run(options, new FaultCoverage()).violation())
+                .isNull();
+    }
+
     @Test
     void sameSeedProducesSameRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
