@@ -238,6 +238,11 @@ public final class Shell implements AutoCloseable {
         }
     }
 
+    /** Prints a warning about data to standard error, which {@code --quiet} does not suppress. */
+    public void printWarning(String text) {
+        console.printErr(formatInfo(text));
+    }
+
     /** Returns the text wrapped and colored as {@link #printInfo} prints it. */
     public String formatInfo(String text) {
         return console.colorizeForStderr(Color.DIM, formatHint(MessageWrapper.wrap(console, text, 0)));
