@@ -17,7 +17,12 @@ public final class SmallFiles {
      * @throws FileSystemException if the file is larger than {@code maxBytes}
      */
     public static byte[] read(Path file, int maxBytes) throws IOException {
-        try (InputStream in = Files.newInputStream(file)) {
+        return read(Files.newInputStream(file), file, maxBytes);
+    }
+
+    /** Reads a file that is already open, like {@link #read(Path, int)}, and closes the stream. */
+    public static byte[] read(InputStream in, Path file, int maxBytes) throws IOException {
+        try (in) {
             byte[] bytes = in.readNBytes(maxBytes);
             if (bytes.length == maxBytes && in.read() >= 0) {
                 String limit = maxBytes % (1 << 20) == 0 ? (maxBytes >> 20) + " MiB" : (maxBytes >> 10) + " KiB";

@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import kvctl.cli.core.options.ValueArgument;
+import kvctl.cli.core.shell.CancellableInputStream;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.protocol.Limits;
@@ -30,7 +31,7 @@ final class ValueArgumentReader {
             throw UserException.usage("Give either a value or --from-file, not both.", null);
         }
         if (file != null) {
-            return requireWithinSizeLimit(readFile(file));
+            return requireWithinSizeLimit(readFile(shell, file));
         }
         if (arg == null) {
             throw UserException.usage(
@@ -72,10 +73,10 @@ final class ValueArgumentReader {
         }
     }
 
-    private static byte[] readFile(Path file) {
+    private static byte[] readFile(Shell shell, Path file) {
         try {
             checkSizeLimit(Files.size(file));
-            return SmallFiles.read(file, Limits.MAX_VALUE_BYTES);
+            return SmallFiles.read(CancellableInputStream.open(shell, file), file, Limits.MAX_VALUE_BYTES);
         } catch (NoSuchFileException e) {
             throw UserException.usage("There is no file " + file + ".", null);
         } catch (IOException e) {

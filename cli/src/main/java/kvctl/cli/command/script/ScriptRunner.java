@@ -15,6 +15,7 @@ import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.shell.CancellableInputStream;
 import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.ScriptPosition;
@@ -145,7 +146,7 @@ public final class ScriptRunner {
                     return firstFailureCode;
                 }
             }
-            try (InputStream in = Files.newInputStream(path)) {
+            try (InputStream in = CancellableInputStream.open(shell, path)) {
                 runCommandsFromReader(file, openReader(in));
             }
         } catch (NoSuchFileException e) {

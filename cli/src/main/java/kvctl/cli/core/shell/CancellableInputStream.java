@@ -9,20 +9,33 @@ import java.nio.file.Path;
  * An input stream whose reads throw {@link Shell.CancelledException} once the running command is cancelled. A read from
  * a pipe or a terminal cannot be interrupted, so a read that may block runs on another thread. That thread consumes the
  * next input even after a cancellation, so this stream is not suitable for the REPL's terminal.
+ *
+ * <p>Ctrl-C also ends the writer of a pipe, and the end of the input can arrive before the signal. The stream therefore
+ * reports the end only after pending signals have taken effect, so that no reader takes cut input for complete.
  */
 public final class CancellableInputStream extends InputStream {
     private static final int MAX_BLOCKING_READ_BYTES = 1 << 16;
 
     private final Shell shell;
     private final InputStream in;
+    private final boolean isRegularFile;
+    private boolean isAtEnd;
 
     public CancellableInputStream(Shell shell, InputStream in) {
+        this(shell, in, false);
+    }
+
+    private CancellableInputStream(Shell shell, InputStream in, boolean isRegularFile) {
         this.shell = shell;
         this.in = in;
+        this.isRegularFile = isRegularFile;
     }
 
     /** Opens a file. The wait for the writer of a named pipe can be cancelled too. */
     public static InputStream open(Shell shell, Path file) throws IOException {
+        if (Files.isRegularFile(file)) {
+            return new CancellableInputStream(shell, Files.newInputStream(file), true);
+        }
         return new CancellableInputStream(shell, shell.callCancellably(() -> Files.newInputStream(file)));
     }
 
@@ -35,13 +48,18 @@ public final class CancellableInputStream extends InputStream {
     @Override
     public int read(byte[] bytes, int offset, int length) throws IOException {
         shell.throwIfCancelled();
-        if (length == 0 || available() > 0) {
+        if (length == 0 || isRegularFile || available() > 0) {
             return in.read(bytes, offset, length);
         }
         // An abandoned read must not write to the caller's array.
         byte[] buffer = new byte[Math.min(length, MAX_BLOCKING_READ_BYTES)];
         int count = shell.callCancellably(() -> in.read(buffer));
         System.arraycopy(buffer, 0, bytes, offset, Math.max(0, count));
+        if (count < 0 && !isAtEnd) {
+            SignalDispatcher.awaitPendingSignals(shell);
+            shell.throwIfCancelled();
+        }
+        isAtEnd = count < 0;
         return count;
     }
 

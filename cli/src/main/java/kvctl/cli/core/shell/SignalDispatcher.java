@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import kvctl.cli.core.output.MonitoredOutputStream;
@@ -35,6 +36,13 @@ public final class SignalDispatcher implements SignalHandler {
     private static final long MAX_CLEANUP_MS = 60_000;
     private static final long MAX_BLOCKED_OUTPUT_MS = 5_000;
     private static final long DUPLICATE_WINDOW_MS = 2_000;
+    private static final List<String> SIGNAL_NAMES = List.of("HUP", "INT", "TERM", "USR1", "USR2");
+
+    /** The time that a sender may need between the processes of a pipeline. */
+    private static final long SEND_DELAY_MS = 10;
+
+    /** The time allowed for a signal to reach its handler on a system where its progress cannot be observed. */
+    private static final long DISPATCH_DELAY_MS = 100;
 
     /** The occasions for a registered action. */
     public enum Event {
@@ -77,7 +85,7 @@ public final class SignalDispatcher implements SignalHandler {
     private void registerHandlers() {
         // The JVM suspends threads with SIGUSR2 unless the launcher has assigned it another signal.
         boolean isUsr2Free = System.getenv("_JAVA_SR_SIGNUM") != null;
-        for (String name : List.of("HUP", "INT", "TERM", "USR1", "USR2")) {
+        for (String name : SIGNAL_NAMES) {
             try {
                 if ((isUsr2Free || !name.equals("USR2")) && SIG_IGN.equals(Signal.handle(new Signal(name), this))) {
                     Signal.handle(new Signal(name), SIG_IGN);
@@ -140,6 +148,40 @@ public final class SignalDispatcher implements SignalHandler {
     static int signalExitCode(Shell shell) {
         Signal signal = installed != null && installed.shell.equals(shell) ? installed.firstSignal : null;
         return signal == null ? 0 : exitCodeOf(signal);
+    }
+
+    /**
+     * Waits until a signal that has just been sent to the process has taken effect on the shell's command. The JVM passes
+     * a signal through several threads, which on a busy machine takes longer than any acceptable fixed delay.
+     */
+    static void awaitPendingSignals(Shell shell) {
+        if (installed == null || !installed.shell.equals(shell)) {
+            return;
+        }
+        shell.sleep(SEND_DELAY_MS);
+        // The JVM starts the handler threads in the order of the signals' numbers, so that of SIGURG comes last.
+        CountDownLatch dispatched = new CountDownLatch(1);
+        try {
+            Signal marker = new Signal("URG");
+            Signal.handle(marker, signal -> dispatched.countDown());
+            Signal.raise(marker);
+        } catch (IllegalArgumentException e) {
+            shell.sleep(DISPATCH_DELAY_MS); // Windows has no SIGURG.
+            return;
+        }
+        shell.pollUntil(SHORT_WAIT_MS, 1, () -> dispatched.getCount() == 0 && !isHandlerRunning());
+    }
+
+    /** Recognizes a handler's thread by the name that the JVM gives it, because it may not have run any code yet. */
+    private static boolean isHandlerRunning() {
+        for (Thread thread : Thread.getAllStackTraces().keySet()) {
+            for (String name : SIGNAL_NAMES) {
+                if (thread.getName().equals("SIG" + name + " handler")) {
+                    return true;
+                }
+            }
+        }
+        return false;
     }
 
     /** Returns the code for the shell's errors while a signal is terminating the process, and otherwise null. */

@@ -14,6 +14,7 @@ import kvctl.check.History;
 import kvctl.check.HistoryFormat;
 import kvctl.check.HistoryFormatException;
 import kvctl.check.TxnHistory;
+import kvctl.cli.core.shell.CancellableInputStream;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
@@ -124,7 +125,7 @@ final class HistoryFileLoader {
             throw UserException.usage("Cannot read " + file + ": it is a directory.", null);
         }
         try {
-            return isStdin(file) ? shell.console().in() : Files.newInputStream(file);
+            return isStdin(file) ? shell.console().in() : CancellableInputStream.open(shell, file);
         } catch (NoSuchFileException e) {
             throw UserException.usage("There is no file " + file + ".", null);
         } catch (IOException e) {
