@@ -289,6 +289,9 @@ final class FormatDetector {
         String exportHeader = "key" + separator + "version" + separator + "value";
         boolean isExportHeader =
                 first.equals(exportHeader) || first.equals(exportHeader + separator + ImportEntry.TTL_FIELD);
+        if (isExportHeader) {
+            text.markAsExport();
+        }
         boolean isExplicit = !options.isAutoDetect() || isExportHeader && !isResaved || first.indexOf('"') >= 0;
         var dialect = new CsvEntryReader.Dialect(
                 separator,

@@ -99,6 +99,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
     private boolean dryRun;
 
     private final Set<String> warnings = new LinkedHashSet<>();
+    private @Nullable String truncationWarning;
     private long written;
     private boolean isTtlSupportChecked;
 
@@ -137,6 +138,9 @@ public final class ImportKeysCommand implements Callable<Integer> {
 
     private void printSummary(long keys) {
         warnings.forEach(shell::printInfo);
+        if (truncationWarning != null) {
+            shell.printWarning(truncationWarning);
+        }
         if (shell.settings().outputFormat() != OutputFormat.AUTO) {
             try (RowWriter rows =
                     shell.openSingleRowWriter("import", Column.ofInteger("keys"), Column.ofBoolean("written"))) {
@@ -217,6 +221,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
      */
     private long readEntries(FormatDetector.FormatOptions options, Predicate<ImportEntry> consumer) throws IOException {
         warnings.clear();
+        truncationWarning = null;
         Map<ByteBuffer, Integer> lineByKey = new HashMap<>();
         long count = 0;
         try (ImportLexer text = new ImportLexer(options.file(), openInput(options))) {
@@ -227,6 +232,10 @@ public final class ImportKeysCommand implements Callable<Integer> {
                     break;
                 }
                 count++;
+                if (text.isAtEndOfTruncatedExport()) {
+                    truncationWarning = "The export ends within line " + text.line() + ", so the value or TTL of key "
+                            + KeyTextCodec.formatForMessage(entry.key()) + " may be incomplete.";
+                }
                 Integer previousLine = lineByKey.size() < MAX_TRACKED_KEYS
                         ? lineByKey.put(ByteBuffer.wrap(entry.key()), entry.line())
                         : null;

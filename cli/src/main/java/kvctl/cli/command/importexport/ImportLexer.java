@@ -20,6 +20,7 @@ final class ImportLexer extends SourceReader {
 
     private final String fileName;
     private boolean isInCodeFence;
+    private boolean isExport;
 
     /**
      * Creates a lexer that is positioned at the start of the input.
@@ -29,6 +30,16 @@ final class ImportLexer extends SourceReader {
     ImportLexer(String fileName, Reader reader) {
         super(reader);
         this.fileName = fileName;
+    }
+
+    /** Records that the input has the header of {@code export}, which ends every line with a line feed. */
+    void markAsExport() {
+        isExport = true;
+    }
+
+    /** Returns whether the input is an export that ends within the current line. */
+    boolean isAtEndOfTruncatedExport() throws IOException {
+        return isExport && column() > 1 && peek() == EOF;
     }
 
     /** Consumes one line terminator (LF, CRLF or CR) at the current position. */
