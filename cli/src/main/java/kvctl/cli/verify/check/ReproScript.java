@@ -10,6 +10,7 @@ import java.util.Locale;
 import java.util.Objects;
 import kvctl.check.Operation;
 import kvctl.check.Verdict;
+import kvctl.cli.core.output.AtomicOutputStream;
 import kvctl.cli.core.output.HtmlFormatter;
 import kvctl.cli.verify.workload.ClusterTimeline;
 import org.jspecify.annotations.Nullable;
@@ -141,11 +142,11 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
     }
 
     /**
-     * Returns the path for the script: next to the report with the same base name or, without a report, a file in the
-     * working directory that is named after the seed.
+     * Returns the path for the script: next to the report with the same base name or, if there is no report or it
+     * goes to a device or pipe, a file in the working directory that is named after the seed.
      */
     static Path defaultPath(@Nullable Path report, long seed) {
-        if (report == null) {
+        if (report == null || AtomicOutputStream.isWrittenInPlace(report)) {
             return Path.of("check-" + seed + ".kv");
         }
         return report.resolveSibling(report.getFileName().toString().replaceFirst("\\.html?$", "") + ".kv");

@@ -160,6 +160,7 @@ class ReproScriptTest {
         assertThat(ReproScript.defaultPath(Path.of("out/check.html"), 7)).isEqualTo(Path.of("out/check.kv"));
         assertThat(ReproScript.defaultPath(Path.of("report"), 7)).isEqualTo(Path.of("report.kv"));
         assertThat(ReproScript.defaultPath(null, 7)).isEqualTo(Path.of("check-7.kv"));
+        assertThat(ReproScript.defaultPath(Path.of("/dev/stdout"), 7)).isEqualTo(Path.of("check-7.kv"));
     }
 
     @Test
