@@ -1,6 +1,7 @@
 package kvctl.cli;
 
 import java.lang.reflect.Constructor;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -464,7 +465,18 @@ public final class CommandDispatcher implements CommandRunner {
             if (last.hasMatchedOption(MAX_WAIT)) {
                 shell.setWaitDeadlineMs(shell.clock().nowNs() / 1_000_000 + last.matchedOptionValue(MAX_WAIT, 0L));
             }
-            return new CommandLine.RunLast().execute(result);
+            return shell.console()
+                    .runWithResultsOutside(fileArgumentsOf(last), () -> new CommandLine.RunLast().execute(result));
+        }
+
+        private static List<String> fileArgumentsOf(CommandLine.ParseResult command) {
+            List<String> files = new ArrayList<>();
+            for (CommandLine.Model.ArgSpec argument : command.matchedArgs()) {
+                if (argument.paramLabel().equals("FILE")) {
+                    files.addAll(argument.stringValues());
+                }
+            }
+            return files;
         }
 
         private static CommandLine.ParseResult lastCommandOf(CommandLine.ParseResult result) {

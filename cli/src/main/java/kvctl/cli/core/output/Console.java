@@ -9,7 +9,12 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
+import java.util.function.IntSupplier;
 import kvctl.cluster.platform.Platform;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -282,6 +287,44 @@ public final class Console {
         OutputDestination before = outputDestination();
         restoreOutput(to);
         return before;
+    }
+
+    /**
+     * Runs a command whose results must stay out of the given files. If one of them is standard output under another
+     * name, such as {@code /dev/stdout}, the results go to standard error instead.
+     */
+    public int runWithResultsOutside(List<String> files, IntSupplier command) {
+        if (!includesStdout(files)) {
+            return command.getAsInt();
+        }
+        // The destination never counts as a terminal, because a pager would write to standard output.
+        OutputDestination previous = redirectOutput(new OutputDestination(err, false));
+        try {
+            return command.getAsInt();
+        } finally {
+            restoreOutput(previous);
+        }
+    }
+
+    /** Ignores a terminal and the null device, which store nothing that results could corrupt. */
+    private boolean includesStdout(List<String> files) {
+        if (!ownsProcess || ttyFlags.out()) {
+            return false;
+        }
+        for (String file : files) {
+            if (isSameFile(file, "/dev/stdout") && !isSameFile(file, "/dev/null")) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static boolean isSameFile(String first, String second) {
+        try {
+            return Files.isSameFile(Path.of(first), Path.of(second));
+        } catch (IOException | InvalidPathException e) {
+            return false; // The file is new, or the command will report why it cannot be opened.
+        }
     }
 
     /**

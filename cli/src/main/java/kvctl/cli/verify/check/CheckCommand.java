@@ -5,8 +5,10 @@ import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import kvctl.check.History;
 import kvctl.check.HistoryFormat;
 import kvctl.check.MinimumLoad;
@@ -218,6 +220,13 @@ public final class CheckCommand implements Callable<Integer> {
         @Nullable
         ExternalProgramDiagnostic firstRaftViolation() {
             return findings == null ? null : findings.firstRaftViolation();
+        }
+
+        List<String> files() {
+            return Stream.of(report, history)
+                    .filter(Objects::nonNull)
+                    .map(Path::toString)
+                    .toList();
         }
 
         boolean hasProgramFailed() {
@@ -547,7 +556,11 @@ public final class CheckCommand implements Callable<Integer> {
             ConsistencyCheckRun check = requireBackgroundRun();
             backgroundRun = null;
             try (check) {
-                return checkAndReport(check.finish(backgroundSettings.hasProgramFailed()), backgroundSettings);
+                ConsistencyCheckRun.Recording recording = check.finish(backgroundSettings.hasProgramFailed());
+                // The dispatcher does not know the files, because they were arguments of "check start".
+                return shell.console()
+                        .runWithResultsOutside(
+                                backgroundSettings.files(), () -> checkAndReport(recording, backgroundSettings));
             }
         }
     }
