@@ -142,6 +142,7 @@ for _kv_each in "$@"; do
     --program | --program=*) _kv_plain="" _kv_startup_opts=$_kv_quick_jit ;; # Leaves the CPUs to the program.
     -*) _kv_plain= ;;
     benchmark | run | check | nemesis | simulate | verify | bench) _kv_startup_opts="" _kv_heap="" ;;
+    recover) _kv_startup_opts="" _kv_heap="" ;; # Applies the logs of the nodes.
     import) _kv_startup_opts= ;;
     # These commands and their synonyms buffer one page per shard, with values of up to 4 MiB.
     scan | keys | export | SCAN | KEYS | ls | list | dir | dump | count | dbsize) _kv_heap= ;;

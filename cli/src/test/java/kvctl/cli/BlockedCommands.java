@@ -30,6 +30,7 @@ public final class BlockedCommands {
     /** The lines that need processes, threads or the cluster's directory. */
     public static final List<String> REAL = split("""
             cluster up --detach; cluster down; cluster restart; cluster repair n3; cluster status; cluster use demo
+            cluster recover
             cluster logs; cluster clean; lock l -- true; timeline; check run --for 1s; check start; check status; check stop
             nemesis run --faults cut --for 1s; nemesis start --faults cut; nemesis stop; verify raft; bench --ops 100
             lesson commit --auto; demo stale; node add n5; node replace n3; node replace n2; checkpoint save b

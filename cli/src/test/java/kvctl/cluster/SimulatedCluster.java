@@ -174,6 +174,11 @@ public final class SimulatedCluster implements Cluster, ClusterDiagnoser.Process
         nodes.forEach(node -> exits.put(node, NodeRun.State.KILLED));
     }
 
+    /** Kills a node and gives it an empty disk. */
+    public void wipe(String node) {
+        cluster.server(map.nodeId(node)).crashAndWipeDisk();
+    }
+
     @Override
     public void stop(Collection<String> nodes) {
         kill(nodes);

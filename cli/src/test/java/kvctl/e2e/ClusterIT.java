@@ -133,6 +133,8 @@ final class ClusterIT {
                 .untilAsserted(
                         () -> assertThat(kvctl.run("status").assertSuccess().err())
                                 .contains("controller, g1 have lost most of their disks. n3 still has a copy"));
+        kvctl.run("cluster", "recover", "--yes").assertSuccess();
+        assertThat(kvctl.run("get", "a").assertSuccess().out()).isEqualTo("1");
         kvctl.run("cluster", "down").assertSuccess();
         assertThat(kvctl.run("cluster", "up", "-d").assertSuccess().err()).contains("starts again empty");
         kvctl.run("get", "a").assertExitCode(3);

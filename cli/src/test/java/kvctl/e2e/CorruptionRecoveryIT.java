@@ -6,7 +6,6 @@ import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -83,8 +82,7 @@ final class CorruptionRecoveryIT {
     }
 
     /**
-     * Deletes the data of a majority of the nodes, then recovers by running the commands that {@code status} suggests,
-     * exactly as printed.
+     * Deletes the data of a majority of the nodes, then recovers by running the command that {@code status} suggests.
      */
     private void recoverFromLossOfMostDisks() throws Exception {
         kvctl.run("kill", "n2", "n3").assertSuccess();
@@ -102,20 +100,10 @@ final class CorruptionRecoveryIT {
                 .err()
                 .lines()
                 .filter(line -> line.startsWith("  kvctl "))
-                .flatMap(line -> Stream.of(line.split("&&")))
-                .map(String::strip)
                 .toList();
-        assertThat(suggested).hasSize(4);
-        for (String command : suggested) {
-            List<String> args = new ArrayList<>(List.of(command.split(" ")));
-            args.remove("kvctl");
-            if (args.contains("up")) {
-                args.addAll(List.of("--base-port", Integer.toString(kvctl.basePort()), KvctlRunner.FAST_STARTUP_ARG));
-            }
-            kvctl.run(args.toArray(String[]::new)).assertSuccess();
-        }
+        assertThat(suggested).containsExactly("  kvctl cluster recover");
+        kvctl.run("cluster", "recover", "--yes").assertSuccess();
         assertThat(kvctl.run("get", "city").assertSuccess().out()).isEqualTo("Delhi");
-        Files.delete(Path.of("demo.backup"));
     }
 
     private static void deleteRecursively(Path directory) throws IOException {

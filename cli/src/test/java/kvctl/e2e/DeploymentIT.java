@@ -251,12 +251,11 @@ final class DeploymentIT {
         await().atMost(Duration.ofMinutes(1))
                 .until(() -> operator.run("kvctl status --timeout 5s || true").contains("are lost for good"));
         assertThat(operator.run("kvctl backup rest.backup --timeout 2s", noQuorum))
-                .contains("--from n1");
+                .contains("cluster recover");
         String error = operator.run("kvctl node remove n3 --yes --timeout 2s || true");
-        String steps = operator.run(fromOutput(error, "doctor") + " -o table", ExitCode.EXPECTATION.code());
-        operator.run(fromOutput(steps, "backup rest.backup"));
+        String steps = operator.run(fromOutput(error, "cluster recover"));
         String exportSteps = operator.run(fromOutput(steps, "topology export"));
-        operator.run(fromManual(OPERATIONS, "cp -rp certs team-2/"));
+        operator.run("cp -rp certs team-recovered-1/");
         operator.run(fromOutput(exportSteps, "cluster certs"));
 
         machines.get(1).destroy();
@@ -265,10 +264,10 @@ final class DeploymentIT {
         assertThat(machines.get(1).journal()).contains("n2 is marked as removed", "kvctl topology export");
 
         for (String node : members.keySet()) {
-            installAndStart(node, "team-2", systemctlCommands(node), BuildArtifacts.COMMAND);
+            installAndStart(node, "team-recovered-1", systemctlCommands(node), BuildArtifacts.COMMAND);
         }
         awaitAllStarted();
-        operator.run(fromOutput(steps, "restore rest.backup"));
+        operator.run(fromOutput(steps, "restore team-recovered-1.backup"));
     }
 
     @Test

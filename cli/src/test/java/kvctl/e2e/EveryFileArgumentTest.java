@@ -64,6 +64,7 @@ final class EveryFileArgumentTest {
             "cas --from-file",
             "check FILE",
             "cluster certs --file",
+            "cluster recover --backup",
             "cluster up --file",
             "import FILE",
             "node run --topology",

@@ -25,12 +25,12 @@ record HelpExample(String line) {
         /** Not run, because it generates load for up to several minutes. The {@code ReleasedJson*} tests pin its output. */
         WORKLOAD("kvctl (bench|check|nemesis|simulate|verify|demo)\\b"),
         /** Needs a shell or a working directory. */
-        SHELL("kvctl (-f|backup|restore|import|export|lock|topology|cluster certs|completion)\\b|--from-file"
+        SHELL("kvctl (-f|backup|restore|import|export|lock|topology|cluster certs|completion)\\b|--(from-file|backup)"
                 + "| [|<>] (?!n\\d)|\\|\\||\\$|^(?!kvctl )"),
         MEMBERSHIP("kvctl (node|replica|rebalance)\\b"),
         SHARDS("kvctl (join|leave|move|migrate|explain join)\\b"),
         PROCESSES(
-                "kvctl (kill|stop|start|restart|pause|resume|disk|slow|campaign|checkpoint|cluster (restart|repair))\\b"
+                "kvctl (kill|stop|start|restart|pause|resume|disk|slow|campaign|checkpoint|cluster (restart|repair|recover))\\b"
                         + "|client at"),
         FAULTS("kvctl (partition|isolate|cut|delay|drop|clog|duplicate|reorder|throttle|clock|heal|mend|transfer)\\b"),
         KEYS_AND_VIEWS(

@@ -277,8 +277,7 @@ final class OperationsGuideIT {
         kvctl.awaitCommittedEntriesApplied("team", "n1");
         killAndDeleteData("n2");
         killAndDeleteData("n3");
-        runNextCommandBlock("--from n1");
-        runNextCommandBlock("kvctl restore");
+        runNextCommandBlock("cluster recover");
         assertOnlyCurrentCredentialsAreAccepted(List.of());
         assertAcknowledgedWritesExist();
     }

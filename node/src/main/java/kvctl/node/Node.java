@@ -159,7 +159,7 @@ public final class Node {
         KnownPeers knownPeers;
         try {
             storage = openStorage(topology, node, dataDirectory, faults, lastBuild, memory);
-            knownPeers = loadKnownPeers(dataDirectory.resolve("peers"));
+            knownPeers = loadKnownPeers(dataDirectory.resolve(KnownPeers.FILE_NAME));
         } catch (NodeException | StorageException e) {
             String ownerProblem = describeFileOwnershipProblem(name, dataDirectory, FileFlaw.ofData(dataDirectory));
             throw ownerProblem == null ? e : new NodeException(ownerProblem);

@@ -54,6 +54,11 @@ final class NodeLogging {
         configure(null, "System.err");
     }
 
+    /** Discards all lines, unless logging has been configured before. */
+    static void disable() {
+        MinimalLogbackProvider.initLoggerContext();
+    }
+
     private static void configure(@Nullable Path directory, String consoleTarget) {
         LoggerContext context = MinimalLogbackProvider.initLoggerContext();
         context.reset();

@@ -80,6 +80,11 @@ public final class NodeMain {
         NodeLogging.configureStandardError();
     }
 
+    /** Turns off the log of a process that opens a node's storage, and reports all failures itself. */
+    public static void disableLogging() {
+        NodeLogging.disable();
+    }
+
     /**
      * Returns the logger. It is not a static field because {@link NodeLogging} must be configured first, and CLI commands
      * that only call this class's helpers need no logger.

@@ -8,6 +8,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -194,6 +195,18 @@ public final class PlatformFiles {
     /** Returns whether a path names an open file descriptor, and therefore a different file in each process. */
     public static boolean isDescriptorPath(String path) {
         return path.matches("/dev/std(in|out|err)|/(dev|proc/[^/]+)/fd/[0-9]+");
+    }
+
+    /** Returns the first path that does not exist among those with {@code -1}, {@code -2} and so on before the extension. */
+    public static Path findUnusedNumberedPath(Path path) {
+        String name = path.getFileName().toString();
+        int dot = name.indexOf('.', 1) < 0 ? name.length() : name.lastIndexOf('.');
+        for (int number = 1; ; number++) {
+            Path numbered = path.resolveSibling(name.substring(0, dot) + "-" + number + name.substring(dot));
+            if (!Files.exists(numbered, LinkOption.NOFOLLOW_LINKS)) {
+                return numbered;
+            }
+        }
     }
 
     private static FileAttribute<?>[] permissions(Path path, String mode) {

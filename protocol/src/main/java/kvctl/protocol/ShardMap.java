@@ -3,6 +3,8 @@ package kvctl.protocol;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -207,6 +209,18 @@ public record ShardMap(
             }
         }
         return null;
+    }
+
+    /** Returns the shards that a group owns. */
+    @Internal
+    public SortedSet<Integer> shardsOf(int groupId) {
+        SortedSet<Integer> shards = new TreeSet<>();
+        for (int shard = 0; shard < shardGroups.length; shard++) {
+            if (shardGroups[shard] == groupId) {
+                shards.add(shard);
+            }
+        }
+        return shards;
     }
 
     /** Returns the number of shards that are being migrated. */

@@ -11,6 +11,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.process.LocalNodes;
 import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.QuorumLoss;
 import kvctl.cluster.view.ReconfigurationCheck;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
@@ -236,7 +237,7 @@ public final class LocalCluster implements AutoCloseable {
         ClusterView status = waiter.awaitView(
                 "a healthy cluster",
                 view -> view.isSettled()
-                        || (isInMemory && view.detectQuorumLoss().isPermanent()));
+                        || (isInMemory && QuorumLoss.detect(view, null).isPermanent()));
         if (!status.isSettled()) {
             restart(selectNodes(node -> true));
             awaitHealthy();

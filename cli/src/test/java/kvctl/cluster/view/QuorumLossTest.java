@@ -18,12 +18,17 @@ final class QuorumLossTest {
      * respond.
      */
     private static QuorumLoss detectLossGivenRoles(String... roles) {
+        return QuorumLoss.detect(createView(roles), null);
+    }
+
+    private static ClusterView createView(String... roles) {
         List<ShardMap.Node> mapNodes = new ArrayList<>();
         List<ClusterView.Node> nodes = new ArrayList<>();
         for (int id = 1; id <= roles.length; id++) {
             String role = roles[id - 1];
             mapNodes.add(new ShardMap.Node(id, "n" + id, "127.0.0.1", 7100 + id));
-            var replica = new NodeStatus.Replica(1, "g1", "" + role, 3, 0, 9, 9, 9, 1, 5, 2, List.of());
+            long index = "wiped".equals(role) || "learner".equals(role) ? 0 : 9;
+            var replica = new NodeStatus.Replica(1, "g1", "" + role, 3, 0, index, index, index, 1, 5, 2, List.of());
             var status =
                     new NodeStatus(id, "n" + id, 40, 1, 1, 1, 1, FakeNode.STORE_STATUS, List.of(replica), List.of());
             nodes.add(
@@ -33,19 +38,9 @@ final class QuorumLossTest {
                             : new ClusterView.Node(mapNodes.get(id - 1), status, null));
         }
         ShardMap.Group group = new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0);
-        return QuorumLoss.detect(
-                new ClusterView(
-                        new ShardMap(
-                                1,
-                                1,
-                                "id",
-                                new int[] {1},
-                                new int[1],
-                                List.of(group),
-                                mapNodes,
-                                ShardMap.Steering.FREE),
-                        nodes),
-                id -> false);
+        return new ClusterView(
+                new ShardMap(1, 1, "id", new int[] {1}, new int[1], List.of(group), mapNodes, ShardMap.Steering.FREE),
+                nodes);
     }
 
     @Test
@@ -54,29 +49,34 @@ final class QuorumLossTest {
         assertThat(lost.isPermanent()).isFalse();
         assertThat(lost.describe())
                 .isEqualTo("g1 has lost most of its disks. Start n3 first: it may still have the data.");
-        assertThat(lost.recoveryHint("demo", "kvctl"))
-                .startsWith("kvctl start n3\nOnly if n3 is lost for good: kvctl cluster down demo --purge");
-        assertThat(lost.recoveryHint("db1:7101", "kvctl -c db1:7101"))
-                .startsWith("start n3 on its machine.\nOnly if n3 is lost for good: ")
-                .contains("\n  kvctl -c db1:7101 topology export ", "--name id-2")
-                .endsWith("restore your latest backup.");
+        assertThat(lost.recoveryHint("kvctl -c db1:7101"))
+                .startsWith("start n3 on its machine.\nOnly if n3 is lost for good, ")
+                .endsWith("\n  kvctl -c db1:7101 cluster recover");
     }
 
     @Test
-    void lossOfControllerAloneLeadsToAnOrdinaryBackup() {
-        QuorumLoss lost = new QuorumLoss("team", List.of("controller"), List.of(), List.of(), false);
-        assertThat(lost.describe()).contains("The keys are intact");
-        assertThat(lost.recoveryHint("team", "kvctl"))
-                .contains("kvctl backup team.backup\n")
-                .doesNotContain("--purge");
+    void localClusterIsRecoveredWithoutStartingNodesThatCannotRestoreAMajority() {
+        ClusterView view = createView("wiped", null, null);
+        assertThat(QuorumLoss.detect(view, true, List.of("n2"), id -> false).recoveryHint("kvctl"))
+                .isEqualTo("this recovers the remaining data:\n  kvctl cluster recover");
+        assertThat(QuorumLoss.detect(view, true, List.of(), id -> true).recoveryHint("kvctl"))
+                .startsWith("kvctl start n2 n3\nOnly if n2, n3 are lost for good, ");
+    }
+
+    @Test
+    void lossOfControllerAloneLeavesTheKeysIntact() {
+        assertThat(new QuorumLoss(List.of("controller"), List.of(), List.of(), true).describe())
+                .contains("The keys are intact");
     }
 
     @Test
     void messageNamesNodeThatStillHasTheData() {
         assertThat(detectLossGivenRoles("wiped", "wiped", "candidate").describe())
                 .isEqualTo("g1 has lost most of its disks. n3 still has a copy, perhaps without the latest writes.");
-        assertThat(detectLossGivenRoles("wiped", "wiped", "forgetful").describe())
-                .startsWith("The data of g1 is permanently lost");
+        assertThat(detectLossGivenRoles("learner", "learner", "forgetful").describe())
+                .contains("n3 still has a copy");
+        assertThat(detectLossGivenRoles("wiped", "learner", "learner").describe())
+                .endsWith("No running node has a copy.");
         assertThat(detectLossGivenRoles("wiped", "follower", "candidate").hasNoAffectedGroups())
                 .isTrue();
     }

@@ -29,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  * <p>This class is thread-safe.
  */
 public final class KnownPeers {
+    /** The name of the file in the data directory. */
+    public static final String FILE_NAME = "peers";
+
     private static final int LIFETIME_KEY = 0;
 
     /** Lifetime ids have ten digits, by which a client recognizes them in a position. */

@@ -2,7 +2,6 @@ package kvctl.node.core;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import kvctl.node.control.ControlMessageSender;
@@ -251,19 +250,7 @@ final class NodeStatusReporter {
             machine.refreshEstimatedCounts(lookupsPerGroup());
             for (ShardState state : machine.shardStates()) {
                 boolean receiving = state.status() == ShardState.Status.RECEIVING;
-                shards.add(new ShardStatus(
-                        state.shardId(),
-                        groupId,
-                        state.status().name().toLowerCase(Locale.ROOT),
-                        state.configNumber(),
-                        state.peerGroupId(),
-                        state.estimatedKeys(),
-                        state.estimatedBytes(),
-                        state.reads(),
-                        state.writes(),
-                        state.copiedBytes(),
-                        state.totalBytes(),
-                        receiving ? migrator.waitReason(groupId, state.shardId()) : ""));
+                shards.add(state.toStatus(groupId, receiving ? migrator.waitReason(groupId, state.shardId()) : ""));
             }
         });
         return shards;

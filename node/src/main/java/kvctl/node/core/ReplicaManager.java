@@ -371,7 +371,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
             KvStateMachine kv = new KvStateMachine(
                     groupId,
                     storage.groupTables(groupId),
-                    initialShards(groupId),
+                    initialMap.shardsOf(groupId),
                     events,
                     this::nowMs,
                     limits.sessionsPerShard());
@@ -482,17 +482,6 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         return topology.groups().stream()
                 .map(group -> new Configuration.Group(group.id(), group.name(), group.nodeIds(), 1))
                 .toList();
-    }
-
-    /** Returns the shards that the group owns in configuration 1. */
-    private SortedSet<Integer> initialShards(int groupId) {
-        SortedSet<Integer> shards = new TreeSet<>();
-        for (int shard = 0; shard < initialMap.shardGroups().length; shard++) {
-            if (initialMap.shardGroups()[shard] == groupId) {
-                shards.add(shard);
-            }
-        }
-        return shards;
     }
 
     /** Builds a replica's Raft configuration. Its limits apply in addition to those that all groups share. */

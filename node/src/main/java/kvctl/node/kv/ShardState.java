@@ -1,5 +1,8 @@
 package kvctl.node.kv;
 
+import java.util.Locale;
+import kvctl.protocol.ShardStatus;
+
 /**
  * An immutable summary of one shard, taken from a replica's applied state.
  *
@@ -30,6 +33,23 @@ public record ShardState(
         long copiedBytes,
         long totalBytes,
         boolean isDeleting) {
+    /** Returns this state as it is reported to clients. */
+    public ShardStatus toStatus(int groupId, String waitsFor) {
+        return new ShardStatus(
+                shardId,
+                groupId,
+                status.name().toLowerCase(Locale.ROOT),
+                configNumber,
+                peerGroupId,
+                estimatedKeys,
+                estimatedBytes,
+                reads,
+                writes,
+                copiedBytes,
+                totalBytes,
+                waitsFor);
+    }
+
     /**
      * The life cycle of a shard within a group. The ordinals are stored on disk, so never reorder the constants, and
      * add new ones at the end.

@@ -16,6 +16,11 @@ public final class StorageException extends RuntimeException {
         super(message, cause);
     }
 
+    /** Returns whether the data is intact, but too new for this release. All such messages end with the same advice. */
+    public boolean needsNewerRelease() {
+        return getMessage().endsWith("the newer release");
+    }
+
     /**
      * Returns the message suffix that explains how to rebuild a node's tables from the other nodes. The advice must
      * never lead the user to destroy the last good copy.

@@ -100,6 +100,11 @@ public final class CheckpointStagingDir implements AutoCloseable {
         return bytesByFile.values().stream().mapToLong(Long::longValue).sum();
     }
 
+    /** Returns the copy of a node's data directory. */
+    public Path dataDir(String node) {
+        return staging.dataDir(node);
+    }
+
     Path root() {
         return staging.root();
     }

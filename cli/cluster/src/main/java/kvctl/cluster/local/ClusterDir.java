@@ -44,6 +44,7 @@ import org.jspecify.annotations.Nullable;
  *                    stage                 {@link ProgramHostDir}
  *                    checkpoints/NAME      {@link Checkpoint}
  *                    restored              name of the most recently restored checkpoint
+ *                    recover*, lifetime    {@link RecoveryDir}
  * </pre>
  *
  * <p>Directories have mode 0700 and files 0600. Files are replaced atomically (a temporary file is written, synced and
@@ -71,12 +72,18 @@ public record ClusterDir(Path root) {
      * @throws UserException a usage error if the name is not a valid cluster name
      */
     public static ClusterDir of(Path home, String name) {
+        return new ClusterDir(resolveName(clustersDir(home), requireValidName(name)));
+    }
+
+    /** Returns the name of a cluster after checking that it is valid, and therefore safe as a file name. */
+    @Internal
+    public static String requireValidName(String name) {
         if (!name.matches(NAME_PATTERN)) {
             throw UserException.usage(
                     "'" + name + "' is not a valid name for a cluster.",
                     "use 1 to 63 of A-Z a-z 0-9 . _ - and begin with a letter or a digit");
         }
-        return new ClusterDir(resolveName(clustersDir(home), name));
+        return name;
     }
 
     /**
@@ -250,6 +257,10 @@ public record ClusterDir(Path root) {
         Optional<ForeignLaunch> foreign = isKnown ? ForeignLaunch.find(of(home, name)) : Optional.empty();
         if (foreign.isPresent()) {
             return foreign.get().toException(ExitCode.UNREACHABLE);
+        }
+        UserException lostMajority = isKnown ? LostDisks.findLostMajority(of(home, name), ExitCode.UNREACHABLE) : null;
+        if (lostMajority != null) {
+            return lostMajority;
         }
         String start = "kvctl cluster up" + (name == null ? "" : isKnown ? " " + name : " --name " + name);
         if (isKnown && of(home, name).isLaunchedOrRunning()) {

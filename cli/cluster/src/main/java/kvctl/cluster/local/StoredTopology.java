@@ -25,6 +25,16 @@ public final class StoredTopology {
     }
 
     /**
+     * Records the old topology as the last applied one before a cluster is created again from its current members, so
+     * that {@code cluster up} still accepts the original topology file.
+     */
+    public static void keepAcceptingLayout(ClusterDir dir, Topology old, Topology next) throws IOException {
+        if (!next.equals(old) && Files.notExists(dir.appliedFile())) {
+            ClusterDir.writeAtomically(dir.appliedFile(), old.toYaml().getBytes(StandardCharsets.UTF_8));
+        }
+    }
+
+    /**
      * The user's topology file of a cluster.
      *
      * @param declaredName the cluster name that the file had, which differs from the cluster's if {@code --name} was

@@ -1,6 +1,7 @@
 package kvctl.cluster.process;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -141,6 +142,18 @@ public final class NodeProcessManager {
                 .filter(found -> found.dataDir().equals(dir.dataDir(node)) && found.pid() != pid(node))
                 .flatMap(found -> ProcessRef.of(found.pid()).stream())
                 .toList();
+    }
+
+    /** Kills the node processes whose data directory is below the given one, whether or not they are recorded. */
+    public static void killProcessesIn(Path directory) throws IOException {
+        for (DiscoveredNodeProcess node : DiscoveredNodeProcess.findAll()) {
+            ProcessRef process = node.dataDir().startsWith(directory)
+                    ? ProcessRef.of(node.pid()).orElse(null)
+                    : null;
+            if (process != null) {
+                stopOrphanProcess(process, 0);
+            }
+        }
     }
 
     /** Stops a process that has no run file with SIGTERM, and kills it if it has not exited within {@code waitMs}. */

@@ -18,6 +18,7 @@ import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.LocalNodeVerifier;
+import kvctl.cluster.local.LostDisks;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Survey;
@@ -26,8 +27,10 @@ import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.FaultStatus;
+import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -267,8 +270,19 @@ public final class NodeStartupCoordinator {
         readinessError = new UserException(
                 ExitCode.NO_QUORUM,
                 notReadyMessagePrefix(nowMs) + String.join("; ", obstacles) + ".",
-                "kvctl -c " + dir.name() + " status shows more");
+                hasLostMostDisks(survey, map)
+                        ? "this recovers the remaining data:\n  kvctl -c " + dir.name() + " cluster recover"
+                        : "kvctl -c " + dir.name() + " status shows more");
         return true;
+    }
+
+    /** Returns whether so many nodes have started with a new disk that a group cannot get a majority again. */
+    private static boolean hasLostMostDisks(Survey survey, ShardMap map) {
+        Set<Integer> wiped = survey.answers().values().stream()
+                .filter(status -> status.replicas().stream().anyMatch(replica -> replica.is(Role.WIPED)))
+                .map(NodeStatus::nodeId)
+                .collect(Collectors.toSet());
+        return map.groups().stream().anyMatch(group -> !GroupDiagnosis.isMajority(group, id -> !wiped.contains(id)));
     }
 
     private Set<String> runningNodes(ShardMap map) {
@@ -340,6 +354,11 @@ public final class NodeStartupCoordinator {
      * single line, which becomes the error message. Otherwise the last lines of its output are shown.
      */
     private UserException createStartupError(String node, int exitCode, LogTail out) throws IOException {
+        UserException lostMajority =
+                NodeFiles.hasLostData(dir.dataDir(node)) ? LostDisks.findLostMajority(dir, ExitCode.CONFIG) : null;
+        if (lostMajority != null) {
+            return lostMajority;
+        }
         List<String> output = out.readNewLines();
         if (topology.program() != null && !output.isEmpty()) {
             String[] messageAndHint = String.join("\n", output).split(ExternalProgramCommand.HINT_SEPARATOR, 2);

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
-import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
@@ -257,16 +256,6 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
         return map.groups().stream()
                 .sorted(Comparator.comparingInt(ShardMap.Group::groupId))
                 .toList();
-    }
-
-    /** Returns the groups that have no leader because too many of their replicas lost their data. */
-    public QuorumLoss detectQuorumLoss() {
-        return QuorumLoss.detect(this, id -> false);
-    }
-
-    /** Returns the groups that would have lost their quorum for good if the matching nodes never returned. */
-    public QuorumLoss detectPossibleQuorumLoss(IntPredicate isAbsent) {
-        return QuorumLoss.detect(this, isAbsent);
     }
 
     /**

@@ -32,7 +32,7 @@ public final class WipedNodeDetector {
     public static String recoveryHint(String node) {
         return "if the directory was moved, move it back and start " + node
                 + " again; if it is lost and the other nodes have a majority, kvctl node replace " + node
-                + " makes it copy everything from the others";
+                + " makes it copy everything from the others; without a majority, use kvctl cluster recover";
     }
 
     /**

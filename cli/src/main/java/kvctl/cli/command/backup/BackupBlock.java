@@ -10,7 +10,7 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Response;
 
 /** One checksummed block of a backup file. The package documentation describes the binary format. */
-sealed interface BackupBlock {
+public sealed interface BackupBlock {
     /** The first line of every backup file, which identifies the file type. */
     byte[] MAGIC = {'k', 'v', 'c', 't', 'l', ' ', 'b', 'a', 'c', 'k', 'u', 'p', '\n'};
 
@@ -18,6 +18,8 @@ sealed interface BackupBlock {
 
     /** The size of a block's header, which holds the length of the body and the checksum. */
     int HEADER_BYTES = 8;
+
+    int END_MARKER_BYTES = HEADER_BYTES + 1;
 
     /**
      * The first block of a backup file, which holds metadata about the backup.
@@ -37,6 +39,13 @@ sealed interface BackupBlock {
 
     /** Records that a partial backup leaves out a shard. Earlier rows of the shard must be ignored. */
     record MissingShard(int id) implements BackupBlock {}
+
+    /**
+     * Records that the rows of the current shard may not include its latest acknowledged writes.
+     *
+     * @param source where the rows come from, such as {@code n1}
+     */
+    record IncompleteShard(int id, String source) implements BackupBlock {}
 
     /** The last block of a backup file. A file without it is truncated. */
     record EndMarker() implements BackupBlock {}
@@ -74,6 +83,10 @@ sealed interface BackupBlock {
         } else if (this instanceof MissingShard shard) {
             out.u8(6);
             out.varint(shard.id());
+        } else if (this instanceof IncompleteShard shard) {
+            out.u8(7);
+            out.varint(shard.id());
+            out.string(shard.source());
         } else {
             out.u8(4);
         }
@@ -105,6 +118,7 @@ sealed interface BackupBlock {
             case 3, 5 -> readRows(in, kind == 5);
             case 4 -> new EndMarker();
             case 6 -> new MissingShard(in.varint(Limits.MAX_SHARDS - 1));
+            case 7 -> new IncompleteShard(in.varint(Limits.MAX_SHARDS - 1), in.string());
             default -> throw new ProtocolException("it has blocks of type " + kind);
         };
         in.end();

@@ -1,136 +1,145 @@
 package kvctl.cli.command.backup;
 
-import java.util.Comparator;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.function.BinaryOperator;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.QuorumLoss;
+import kvctl.cluster.view.ShardCopies;
+import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the replica from which {@code backup --from} and {@code backup --partial} read each shard. The choice follows
- * what the replicas report, because the shard map does not say how far an interrupted migration has progressed.
+ * Chooses the replica from which {@code backup --from} and {@code backup --partial} read each shard. A group is read from
+ * its leader if it has one, and otherwise from the responding replica that has applied the most entries. The exception
+ * is a requested replica that has diverged from its leader, because no other one has its data.
  */
 final class BackupSources {
-    /** Within one migration, a target that serves the shard is more recent than the source. */
-    private static final Comparator<ShardStatus> BY_RECENCY = Comparator.comparingLong(ShardStatus::number)
-            .thenComparing(copy -> copy.state().equals("serving"));
-
-    private static final List<String> COMPLETE_STATES = List.of("serving", "copying", "frozen");
-
     private final ClusterView view;
-    private final Map<Integer, Integer> requestedNodeByGroup;
-    private final Map<Integer, ShardStatus> latestCopyByShard = new HashMap<>();
+
+    /** The groups that are read without a leader, because a requested node is a member. */
+    private final Set<Integer> requestedGroupIds = new HashSet<>();
+
+    private final Map<Integer, ShardCopies.Copy> copies;
 
     /**
      * The replica from which a shard is read.
      *
      * @param nodeId the id of the replica's node, or 0 for the leader of the group that serves the shard
      * @param isStale whether the replica is read without confirmation from a majority
-     * @param lostTarget the name of an unavailable group that may have taken over the shard since, or null
+     * @param incompleteSource a description of the copy if it may lack acknowledged writes, and otherwise null
      */
-    record Source(int nodeId, boolean isStale, @Nullable String lostTarget) {
-        static final Source LEADER = new Source(0, false, null);
+    record Source(
+            int nodeId,
+            boolean isStale,
+            boolean isFrozen,
+            @Nullable String incompleteSource) {
+        static final Source LEADER = new Source(0, false, false, null);
     }
 
     /**
-     * Finds the latest complete copy of each shard.
+     * Finds the newest copy of each shard.
      *
      * @param nodeIds the nodes given with {@code --from}
      * @param fetchShards fetches the status of the shards on the node with the given id
+     * @throws KvException if one of the given nodes does not respond, because it may be the only one that has the data
      */
     BackupSources(ClusterView view, List<Integer> nodeIds, IntFunction<List<ShardStatus>> fetchShards) {
         this.view = view;
-        this.requestedNodeByGroup = selectSourceNodes(view, nodeIds);
-        Map<Integer, List<ShardStatus>> shardsByNode = new HashMap<>();
-        for (ShardMap.Group group : view.map().dataGroups()) {
-            int nodeId = findReadableNodeId(group.groupId());
-            if (nodeId == 0) {
-                // This replica is not read, but its shards must neither be omitted nor be read from an older copy.
-                nodeId = QuorumLoss.findMostUpToDateNode(view.nodes(), group.groupId())
-                        .map(node -> node.info().nodeId())
-                        .orElse(0);
-            }
-            if (nodeId != 0) {
-                shardsByNode.computeIfAbsent(nodeId, fetchShards::apply).stream()
-                        .filter(copy -> copy.groupId() == group.groupId() && COMPLETE_STATES.contains(copy.state()))
-                        .forEach(copy ->
-                                latestCopyByShard.merge(copy.shardId(), copy, BinaryOperator.maxBy(BY_RECENCY)));
-            }
-        }
-    }
-
-    /**
-     * Chooses the groups to read from one of the nodes given with {@code --from}, and returns the source node id by
-     * group id. A given node is used only if it may have data that no leader has: either the group has no leader, or
-     * the node's replica has diverged by committing different entries. All other groups are read from their leader,
-     * which has all committed data.
-     *
-     * @throws KvException if one of the given nodes does not respond, because it may be the only one that has the data
-     */
-    static Map<Integer, Integer> selectSourceNodes(ClusterView view, List<Integer> nodeIds) {
-        List<ClusterView.Node> requestedNodes = nodeIds.stream().map(view::node).toList();
-        for (ClusterView.Node node : requestedNodes) {
+        List<ClusterView.Node> requested = nodeIds.stream().map(view::node).toList();
+        for (ClusterView.Node node : requested) {
             if (!node.isUp()) {
                 throw node.problem();
             }
         }
-        Map<Integer, Integer> sourceNodeByGroup = new HashMap<>();
-        for (ShardMap.Group group : view.groups()) {
+        Map<Integer, List<ShardStatus>> shardsByNode = new HashMap<>();
+        List<ShardCopies.Replica> replicas = new ArrayList<>();
+        for (ShardMap.Group group : view.map().dataGroups()) {
             int groupId = group.groupId();
-            List<ClusterView.Node> candidates = requestedNodes.stream()
-                    .filter(node -> node.replica(groupId) != null)
-                    .filter(node -> view.leader(groupId) == null
-                            || node.replica(groupId).is(Role.DIVERGED))
-                    .toList();
-            QuorumLoss.findMostUpToDateNode(candidates, groupId)
-                    .ifPresent(
-                            node -> sourceNodeByGroup.put(groupId, node.info().nodeId()));
+            for (ClusterView.Node node : selectCandidates(groupId, requested)) {
+                int nodeId = node.info().nodeId();
+                List<ShardStatus> shards = shardsByNode.computeIfAbsent(nodeId, fetchShards::apply).stream()
+                        .filter(shard -> shard.groupId() == groupId)
+                        .toList();
+                boolean isLeader = nodeId == view.leaderId(groupId);
+                replicas.add(new ShardCopies.Replica(
+                        nodeId, groupId, 0, node.replica(groupId).lastApplied(), isLeader, shards));
+            }
         }
-        return sourceNodeByGroup;
+        copies = ShardCopies.findNewest(view.map(), replicas);
     }
 
-    private int findReadableNodeId(int groupId) {
-        return requestedNodeByGroup.getOrDefault(groupId, view.leaderId(groupId));
+    /** Returns the nodes whose replicas of a group are considered, and records whether the group was requested. */
+    private List<ClusterView.Node> selectCandidates(int groupId, List<ClusterView.Node> requested) {
+        List<ClusterView.Node> members =
+                requested.stream().filter(node -> node.replica(groupId) != null).toList();
+        List<ClusterView.Node> diverged = members.stream()
+                .filter(node -> node.replica(groupId).is(Role.DIVERGED))
+                .toList();
+        if (view.leader(groupId) != null && diverged.isEmpty()) {
+            return List.of(view.leader(groupId));
+        }
+        if (!members.isEmpty()) {
+            requestedGroupIds.add(groupId);
+        }
+        return diverged.isEmpty() ? ShardCopies.findNodesWithData(view, groupId) : diverged;
     }
 
-    /** Returns whether the shard's group is unavailable, and no responding node has a complete copy of the shard. */
+    /** Returns whether the shard's group is unavailable, and no responding node has a copy of the shard. */
     boolean isLost(int shard) {
-        return !latestCopyByShard.containsKey(shard)
+        return !copies.containsKey(shard)
                 && Stream.of(view.map().owner(shard), view.map().taker(shard))
                         .anyMatch(group -> group != null && view.leader(group.groupId()) == null);
     }
 
     Source select(int shard) {
-        ShardStatus copy = latestCopyByShard.get(shard);
-        int nodeId = copy == null ? 0 : findReadableNodeId(copy.groupId());
-        if (nodeId == 0) {
+        ShardCopies.Copy copy = copies.get(shard);
+        if (copy == null) {
             return Source.LEADER;
         }
-        boolean isFrozen = copy.state().equals("frozen");
-        if (!isFrozen && !requestedNodeByGroup.containsKey(copy.groupId())) {
-            // A client finds the target of a migration only through the owner in the shard map, which may be lost.
-            boolean isOwner = view.map().shardGroups()[shard] == copy.groupId();
-            return isOwner ? Source.LEADER : new Source(nodeId, false, null);
+        ShardCopies.Replica replica = copy.replica();
+        boolean isFromLeader = replica.hasAllWrites();
+        if (!isFromLeader && !requestedGroupIds.contains(replica.groupId())) {
+            return Source.LEADER; // The backup waits for a leader, instead of using an older copy or none.
         }
-        ShardMap.Group target = isFrozen ? view.map().group(copy.peerGroupId()) : null;
-        boolean isTargetLost = target != null && view.leader(target.groupId()) == null;
-        return new Source(nodeId, true, isTargetLost ? target.name() : null);
+        if (isFromLeader && !copy.isFrozen()) {
+            // A client finds the target of a migration only through the owner in the shard map, which may be lost.
+            boolean isOwner = view.map().shardGroups()[shard] == replica.groupId();
+            return isOwner ? Source.LEADER : new Source(replica.nodeId(), false, false, null);
+        }
+        String incompleteSource = copy.hasAllWrites() ? null : copy.describeSource(view.map());
+        return new Source(replica.nodeId(), true, copy.isFrozen(), incompleteSource);
     }
 
-    /** Returns the number of log entries that the replicas chosen with {@code --from} have not applied. */
-    long countUnappliedEntries() {
-        return requestedNodeByGroup.entrySet().stream()
-                .map(source -> view.node(source.getValue()).replica(source.getKey()))
-                .mapToLong(replica -> replica.lastLogIndex() - replica.lastApplied())
-                .sum();
+    /**
+     * Returns a warning for each node that is read without a leader and has log entries that it has not applied. They
+     * may have been committed, but only a leader could confirm that.
+     */
+    List<String> describeUnappliedEntries() {
+        Map<String, Long> entriesByNode = new TreeMap<>();
+        copies.values().stream()
+                .map(ShardCopies.Copy::replica)
+                .filter(source -> requestedGroupIds.contains(source.groupId()))
+                .distinct()
+                .forEach(source -> {
+                    NodeStatus.Replica replica = view.node(source.nodeId()).replica(source.groupId());
+                    long entries = replica.lastLogIndex() - replica.lastApplied();
+                    entriesByNode.merge(view.map().nodeName(source.nodeId()), entries, Long::sum);
+                });
+        return entriesByNode.entrySet().stream()
+                .filter(each -> each.getValue() > 0)
+                .map(each -> "The backup leaves out " + each.getValue()
+                        + (each.getValue() == 1 ? " log entry" : " log entries") + " that " + each.getKey()
+                        + " has not applied, and that may have been acknowledged.")
+                .toList();
     }
 }

@@ -5,18 +5,20 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import kvctl.cli.core.output.AtomicOutputStream;
+import kvctl.protocol.BuildInfo;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a backup to a stream or a file. A file is written under a temporary name and renamed atomically once it is
  * complete.
  */
-final class BackupWriter implements Closeable {
+public final class BackupWriter implements Closeable {
     private final OutputStream out;
 
     /** The target file, or null if the backup goes to the caller's stream, which is not closed. */
     private final @Nullable AtomicOutputStream file;
 
+    private final BackupSummary summary = new BackupSummary();
     private long blockIndex;
     private long bytes;
 
@@ -32,7 +34,7 @@ final class BackupWriter implements Closeable {
         bytes = BackupBlock.MAGIC.length;
     }
 
-    static BackupWriter forFile(Path file) throws IOException {
+    public static BackupWriter forFile(Path file) throws IOException {
         AtomicOutputStream atomicFile = AtomicOutputStream.open(file);
         return new BackupWriter(atomicFile, atomicFile);
     }
@@ -42,14 +44,25 @@ final class BackupWriter implements Closeable {
         return bytes;
     }
 
-    void write(BackupBlock block) throws IOException {
+    /** Returns the summary of the blocks written so far. */
+    public BackupSummary summary() {
+        return summary;
+    }
+
+    /** Writes the first block. */
+    public void writeHeader(String cluster, int shards) throws IOException {
+        write(new BackupBlock.FileHeader(cluster, BuildInfo.CURRENT.version(), System.currentTimeMillis(), shards));
+    }
+
+    public void write(BackupBlock block) throws IOException {
         byte[] encoded = block.toBytes(blockIndex++);
+        summary.add(block, blockIndex);
         out.write(encoded);
         bytes += encoded.length;
     }
 
     /** Writes the end marker and flushes the output. If the target is a file, this also gives it its final name. */
-    void finish() throws IOException {
+    public void finish() throws IOException {
         write(new BackupBlock.EndMarker());
         out.flush();
         if (file != null) {

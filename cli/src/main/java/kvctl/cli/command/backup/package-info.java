@@ -34,6 +34,8 @@
  * for none)</td></tr>
  * <tr><td>6 missing shard</td><td>shard id; supersedes all earlier rows of this shard. Only a partial backup has this
  * block, so a release that cannot report the missing shards refuses the file.</td></tr>
+ * <tr><td>7 incomplete shard</td><td>shard id, name of the source; marks the current shard as possibly without its
+ * latest writes. A release that cannot report this refuses the file.</td></tr>
  * </table>
  */
 package kvctl.cli.command.backup;

@@ -2,7 +2,6 @@ package kvctl.cli.command.checkpoint;
 
 import java.io.IOException;
 import java.time.Instant;
-import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.ClusterStartPlan;
@@ -16,10 +15,6 @@ import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.CheckpointManifest;
 import kvctl.cluster.local.CheckpointRestore;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.DiscoveredNodeProcess;
-import kvctl.cluster.process.NodeProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.protocol.ShardMap;
@@ -104,14 +99,12 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
     private void restore(ClusterDir dir, Checkpoint checkpoint, CheckpointManifest manifest, long waitMs)
             throws IOException {
         Topology topology = buildRestoredTopology(dir, checkpoint);
-        List<Endpoints.Node> nodes = dir.endpoints().nodes();
         LocalNodeProcesses processes = new LocalNodeProcesses(shell, dir, topology);
         ShardMap latestMap =
                 processes.pollRunningNodes(shell.settings().requestTimeoutMs()).map();
         CheckpointSaveCommand.requireAllNodesLocal(dir, latestMap);
         try (CheckpointRestore swap = new CheckpointRestore(checkpoint, topology, () -> shell.sleep(0))) {
-            killNodesAndSwapFiles(
-                    dir, swap, nodes.stream().map(Endpoints.Node::name).toList());
+            killNodesAndSwapFiles(dir, swap);
         }
         if (dir.launch().isEmpty()) {
             dir.write(manifest.launch());
@@ -135,20 +128,10 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
      * Kills all of the cluster's node processes, including unrecorded ones, and puts the checkpoint's files in place. A
      * surviving process would rejoin the cluster with state from after the checkpoint.
      */
-    private void killNodesAndSwapFiles(ClusterDir dir, CheckpointRestore swap, List<String> nodes) throws IOException {
+    private void killNodesAndSwapFiles(ClusterDir dir, CheckpointRestore swap) throws IOException {
         boolean succeeded = false;
         try {
-            NodeProcessManager manager = new NodeProcessManager(dir);
-            manager.kill(nodes);
-            // Stop the program host (the process that runs a user's external programs). It remembers the state that
-            // they reported after the checkpoint, and would flag their restored state as a safety violation.
-            manager.stopProgramHost();
-            List<DiscoveredNodeProcess> running = DiscoveredNodeProcess.findAll();
-            for (String node : nodes) {
-                for (ProcessRef process : manager.findOrphanProcesses(node, running)) {
-                    NodeProcessManager.stopOrphanProcess(process, 0);
-                }
-            }
+            LocalNodeProcesses.killAll(dir);
             swap.commit();
             succeeded = true;
         } finally {

@@ -27,6 +27,7 @@ import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.local.RecoveryDir;
 import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.platform.PlatformFiles;
@@ -194,7 +195,7 @@ final class ClusterCleanCommand implements Callable<Integer> {
     }
 
     private static boolean hasData(ClusterDir dir) throws IOException {
-        for (String directory : List.of("nodes", "checkpoints", "restoring")) {
+        for (String directory : List.of("nodes", "checkpoints", "restoring", "recovering", "recovered-1")) {
             try (Stream<Path> paths = Files.walk(dir.root().resolve(directory))) {
                 if (paths.anyMatch(Files::isRegularFile)) {
                     return true;
@@ -237,6 +238,11 @@ final class ClusterCleanCommand implements Callable<Integer> {
         if (Files.exists(staging)) {
             leftovers.add(new LeftoverResource(
                     "half-written checkpoint", staging, () -> ClusterDir.deleteTree(staging), false));
+        }
+        Path recovery = RecoveryDir.unfinished(dir).root();
+        if (Files.exists(recovery)) {
+            leftovers.add(new LeftoverResource(
+                    "unfinished recovery", recovery, () -> ClusterDir.deleteTree(recovery), false));
         }
         return leftovers;
     }

@@ -64,7 +64,7 @@ public final class BasePort implements ITypeConverter<Integer> {
     }
 
     /** Returns the topology with consecutive ports. Added nodes keep theirs, because the cluster has recorded them. */
-    static Topology apply(Topology topology, int basePort) {
+    public static Topology apply(Topology topology, int basePort) {
         requireValidRange(basePort, topology.nodes().size());
         List<Topology.Node> nodes = topology.nodes().stream()
                 .map(node -> node.added() ? node : node.at(node.host(), basePort + node.id() - 1))

@@ -16,6 +16,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.local.RecoveryDir;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -66,6 +67,38 @@ public final class ClusterLock implements AutoCloseable {
      *     returned
      */
     public static <T> T withLock(
+            Shell shell, ClusterDir dir, long waitMs, BooleanSupplier cancelled, LockedAction<T> action)
+            throws IOException {
+        return runLocked(shell, dir, waitMs, cancelled, () -> {
+            if (RecoveryDir.committed(dir).needsInstallation()) {
+                installRecoveredCluster(dir);
+                throw new UserException(
+                        ExitCode.CONFLICT,
+                        "The recovery of '" + dir.name() + "' was interrupted, so the command was not run.",
+                        "kvctl -c " + dir.name() + " cluster recover");
+            }
+            return action.run();
+        });
+    }
+
+    /** Runs an action while holding the cluster lock, after putting the files of an interrupted recovery in place. */
+    public static <T> T withLockForRecovery(Shell shell, ClusterDir dir, LockedAction<T> action) throws IOException {
+        return runLocked(shell, dir, DEFAULT_TIMEOUT_MS, () -> false, () -> {
+            installRecoveredCluster(dir);
+            return action.run();
+        });
+    }
+
+    /** Puts the files of a committed recovery in place, if that is still to be done. The caller holds the lock. */
+    public static void installRecoveredCluster(ClusterDir dir) throws IOException {
+        RecoveryDir recovery = RecoveryDir.committed(dir);
+        if (recovery.needsInstallation()) {
+            LocalNodeProcesses.killAll(dir);
+            recovery.install();
+        }
+    }
+
+    private static <T> T runLocked(
             Shell shell, ClusterDir dir, long waitMs, BooleanSupplier cancelled, LockedAction<T> action)
             throws IOException {
         Optional<ClusterLock> lock = shell.pollUntil(

@@ -290,6 +290,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
 
     private static void checkDataDirAndPort(
             ClusterDir dir, Topology.Node node, List<DiscoveredNodeProcess> running, String portHint) {
+        SupersededDisks.requireCurrent(dir, node.name());
         Path data = dir.dataDir(node.name());
         Optional<DiscoveredNodeProcess> owner = running.stream()
                 .filter(process -> process.dataDir().equals(data))
@@ -327,7 +328,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
         checkPortAvailable(dir, node, "choose another port in the topology file or with --base-port");
     }
 
-    private static void checkPortAvailable(ClusterDir dir, Topology.Node node, String portHint) {
+    public static void checkPortAvailable(ClusterDir dir, Topology.Node node, String portHint) {
         String holder; // Describes the process that holds the port; null if the port is free.
         try {
             holder = Poll.until(

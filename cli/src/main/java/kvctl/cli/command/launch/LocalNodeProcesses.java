@@ -1,8 +1,6 @@
 package kvctl.cli.command.launch;
 
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.util.Collection;
 import java.util.List;
 import kvctl.cli.command.certs.NodeSecurityCheck;
@@ -12,6 +10,7 @@ import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.InitialTopologyFactory;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.LocalNodeVerifier;
@@ -122,11 +121,7 @@ public record LocalNodeProcesses(Shell shell, ClusterDir dir, Topology topology)
             return topology;
         }
         Topology initial = InitialTopologyFactory.fromTopology(topology);
-        if (!initial.equals(topology) && Files.notExists(dir.appliedFile())) {
-            // Record the old topology as the last applied one, so that "cluster up" still accepts the original topology
-            // file for this cluster.
-            ClusterDir.writeAtomically(dir.appliedFile(), topology.toYaml().getBytes(StandardCharsets.UTF_8));
-        }
+        StoredTopology.keepAcceptingLayout(dir, topology, initial);
         if (manager.clearInMemoryClusterData(topology)) {
             shell.printInfo(message);
         }
@@ -148,6 +143,18 @@ public record LocalNodeProcesses(Shell shell, ClusterDir dir, Topology topology)
         }
         whileStopped.run();
         start(nodes, waitMs);
+    }
+
+    /** Kills all node processes of a cluster, including those that kvctl did not record. */
+    public static void killAll(ClusterDir dir) throws IOException {
+        List<String> nodes =
+                dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList();
+        NodeProcessManager manager = new NodeProcessManager(dir);
+        manager.kill(nodes);
+        // The program host remembers the state that external programs have reported, and would flag an earlier state
+        // as a safety violation.
+        manager.stopProgramHost();
+        NodeProcessManager.killProcessesIn(dir.root());
     }
 
     /** Stops nodes gracefully, which takes long on a slow disk, and returns those that had to be killed. */

@@ -127,14 +127,13 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
                         + ".")
                 .findFirst()
                 .orElse("");
-        QuorumLoss lost = check.now.detectQuorumLoss();
+        QuorumLoss lost =
+                QuorumLoss.detect(check.now, shell.connection().targetCluster().dir());
         if (!lost.hasNoAffectedGroups()) {
             throw new UserException(
                     ExitCode.UNSAFE,
                     node.name() + " is still needed: " + lost.describe(),
-                    lost.recoveryHint(
-                            shell.connection().targetCluster().name(),
-                            shell.settings().commandPrefix()));
+                    lost.recoveryHint(shell.settings().commandPrefix()));
         }
         throw new UserException(
                 ExitCode.UNSAFE,

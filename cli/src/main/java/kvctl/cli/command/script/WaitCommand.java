@@ -143,17 +143,17 @@ public final class WaitCommand implements Callable<Integer> {
      * @throws UserException if further waiting cannot help
      */
     private void failIfWaitingCannotSucceed(ClusterView view) {
-        QuorumLoss lost = view.detectQuorumLoss();
+        Target target = shell.connection().targetCluster();
+        QuorumLoss lost = QuorumLoss.detect(view, target.dir());
         boolean isAffected = state.equals(HEALTHY)
                 || lost.groups()
                         .contains(NodeSelector.resolveGroupOfSelector(view.map(), state)
                                 .name());
-        Target target = shell.connection().targetCluster();
         if (lost.isPermanent() && isAffected) {
             throw new UserException(
                     ExitCode.EXPECTATION,
                     lost.describe(),
-                    lost.recoveryHint(target.name(), shell.settings().commandPrefix()));
+                    lost.recoveryHint(shell.settings().commandPrefix()));
         }
         List<String> wiped = WipedNodeDetector.findWipedNodes(view, target.dir());
         if (state.equals(HEALTHY) && !wiped.isEmpty()) {

@@ -7,6 +7,7 @@ import static kvctl.cli.command.status.DoctorFinding.Level.WARNING;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import kvctl.cli.command.status.DoctorChecks.HealthSample;
 import kvctl.cli.command.status.DoctorChecks.LocalDiagnostics;
@@ -41,7 +42,9 @@ record ClusterChecks(DoctorReport report, LocalDiagnostics local, Map<String, He
                         PROBLEM,
                         name,
                         WipedNodeDetector.dataLossMessage(name),
-                        DoctorReport.hintToSentence(WipedNodeDetector.recoveryHint(name)));
+                        detectQuorumLoss(view, id -> false).hasNoAffectedGroups()
+                                ? DoctorReport.hintToSentence(WipedNodeDetector.recoveryHint(name))
+                                : "If the directory was moved, move it back.");
             } else if (!node.isUp()
                     && diagnosed.condition() != NodeCondition.FOREIGN
                     && (diagnosed.process() == null && diagnosed.condition() != NodeCondition.UNKNOWN
@@ -82,13 +85,13 @@ record ClusterChecks(DoctorReport report, LocalDiagnostics local, Map<String, He
 
     void checkGroups(ClusterView view, Diagnosis diagnosis) {
         report.beginCheck("groups");
-        QuorumLoss lost = view.detectQuorumLoss();
+        QuorumLoss lost = detectQuorumLoss(view, id -> false);
         if (!lost.hasNoAffectedGroups()) {
             report.addFinding(
                     PROBLEM,
                     null,
                     lost.describe(),
-                    DoctorReport.hintToSentence(lost.recoveryHint(local.cluster(), local.commandPrefix())));
+                    DoctorReport.hintToSentence(lost.recoveryHint(local.commandPrefix())));
         }
         DiagnosisText text = report.describe(diagnosis);
         List<GroupDiagnosis> unavailable = diagnosis.groups().stream()
@@ -139,6 +142,10 @@ record ClusterChecks(DoctorReport report, LocalDiagnostics local, Map<String, He
         report.addOkResultIfNoFindings(text.availability());
     }
 
+    private QuorumLoss detectQuorumLoss(ClusterView view, IntPredicate isAbsent) {
+        return QuorumLoss.detect(view, local.isLocal(), local.wiped(), isAbsent);
+    }
+
     private static boolean mayAcceptWrites(GroupDiagnosis group) {
         return group.state() == GroupDiagnosis.State.UNKNOWN && group.leaderId() != 0 && !group.waitsForCopy();
     }
@@ -187,12 +194,12 @@ record ClusterChecks(DoctorReport report, LocalDiagnostics local, Map<String, He
     private String adviseOnUnavailableGroups(ClusterView view, Diagnosis diagnosis, List<GroupDiagnosis> groups) {
         DiagnosisText text = report.describe(diagnosis);
         String remedy = groups.stream().anyMatch(GroupDiagnosis::needsRepair) ? text.remedyHint(groups) : null;
-        QuorumLoss possible = view.detectPossibleQuorumLoss(diagnosis::mayBeLost);
+        QuorumLoss possible = detectQuorumLoss(view, diagnosis::mayBeLost);
         if (!possible.hasNoAffectedGroups()
                 && !view.map().isOfPrograms()
-                && view.detectQuorumLoss().hasNoAffectedGroups()
+                && detectQuorumLoss(view, id -> false).hasNoAffectedGroups()
                 && (remedy == null || !local.wiped().isEmpty())) {
-            return DoctorReport.hintToSentence(possible.recoveryHint(local.cluster(), local.commandPrefix()));
+            return DoctorReport.hintToSentence(possible.recoveryHint(local.commandPrefix()));
         }
         if (groups.stream().allMatch(GroupDiagnosis::waitsForCopy)) {
             return "Bring the missing nodes back, or wait for the copy with "

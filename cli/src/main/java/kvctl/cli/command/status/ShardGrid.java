@@ -3,6 +3,7 @@ package kvctl.cli.command.status;
 import java.util.List;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.ShardRanges;
 import kvctl.protocol.ShardMap;
 
 /**

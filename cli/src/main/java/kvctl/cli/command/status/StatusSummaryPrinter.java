@@ -48,7 +48,11 @@ final class StatusSummaryPrinter {
         List<String> wiped = WipedNodeDetector.findWipedNodes(view, target.dir());
         text.causeFinder().allExcept(wiped).forEach(new FaultReporter(shell)::print);
         diagnosis.slowNodeIds().forEach(id -> printProblem(text.describeSlowNode(id)));
-        wiped.forEach(node -> printProblem(WipedNodeDetector.dataLossMessageWithHint(node)));
+        boolean isReplaceable = QuorumLoss.detect(view, target.dir()).hasNoAffectedGroups();
+        wiped.forEach(node -> printProblem(
+                isReplaceable
+                        ? WipedNodeDetector.dataLossMessageWithHint(node)
+                        : WipedNodeDetector.dataLossMessage(node)));
         if (shell.isTableOutput() && !view.map().isOfPrograms()) {
             view.groups().forEach(this::printBlockedReplicaMove);
             view.groups().forEach(this::printDivergedReplicas);
@@ -85,12 +89,12 @@ final class StatusSummaryPrinter {
     /** Prints how to recover groups that have lost most of their disks, or else warns of in-memory storage. */
     private void printDataLoss(Target target) {
         String commandPrefix = shell.settings().commandPrefix();
-        QuorumLoss lost = view.detectQuorumLoss();
-        QuorumLoss possible = view.detectPossibleQuorumLoss(diagnosis::mayBeLost);
+        QuorumLoss lost = QuorumLoss.detect(view, target.dir());
+        QuorumLoss possible = QuorumLoss.detect(view, target.dir(), diagnosis::mayBeLost);
         if (!lost.hasNoAffectedGroups()) {
-            printProblem(lost.describe() + "\n" + lost.recoveryHint(target.name(), commandPrefix));
+            printProblem(lost.describe() + "\n" + lost.recoveryHint(commandPrefix));
         } else if (target.dir() == null && !possible.hasNoAffectedGroups()) {
-            shell.printInfo(possible.referToDoctor(commandPrefix));
+            shell.printInfo(possible.describeWithRecovery(commandPrefix));
         } else if (view.nodes().stream()
                 .anyMatch(node -> node.isUp() && !node.status().store().lasts())) {
             shell.printInfo("All data is in memory. It lasts while a majority of each group's nodes keeps running; a"

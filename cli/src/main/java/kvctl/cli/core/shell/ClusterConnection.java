@@ -2,6 +2,7 @@ package kvctl.cli.core.shell;
 
 import java.time.Duration;
 import java.util.Collections;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -20,6 +21,7 @@ import kvctl.client.RequestId;
 import kvctl.client.Result;
 import kvctl.client.Scan;
 import kvctl.client.Watch;
+import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.KeyEvent;
@@ -59,10 +61,26 @@ public final class ClusterConnection implements AutoCloseable {
      * @throws UserException if the cluster is not known on this machine
      */
     ClusterConnection(Shell shell, GlobalSettings requested, int colocatedNodeId) {
+        this(
+                shell,
+                requested,
+                Target.resolve(shell.console().env(), requested),
+                requested.requestTimeoutMs(),
+                colocatedNodeId);
+    }
+
+    /** Connects to a local cluster other than the selected one, with that cluster's own credentials. */
+    public static ClusterConnection open(Shell shell, ClusterDir dir, long timeoutMs) {
+        GlobalSettings settings = GlobalSettings.fromEnvironment(Map.of());
+        return new ClusterConnection(shell, settings, Target.ofLocalCluster(dir, settings), timeoutMs, 0);
+    }
+
+    private ClusterConnection(
+            Shell shell, GlobalSettings requested, Target target, long timeoutMs, int colocatedNodeId) {
         this.shell = shell;
         this.requested = requested;
-        this.target = Target.resolve(shell.console().env(), requested);
-        this.client = shell.createClient(target, requested.requestTimeoutMs(), colocatedNodeId);
+        this.target = target;
+        this.client = shell.createClient(target, timeoutMs, colocatedNodeId);
         this.colocatedNodeId = colocatedNodeId;
         this.restoredMs = lastCheckpointRestoreMs();
         this.endpointsModifiedMs = readEndpointsModifiedMs();

@@ -92,11 +92,11 @@ final class FailureExplainer {
             Diagnosis diagnosis = connection.diagnose(view);
             // A node of a local cluster that does not respond has usually been stopped on purpose.
             QuorumLoss lost = shell.diagnoser(target).controlsProcesses()
-                    ? view.detectQuorumLoss()
-                    : view.detectPossibleQuorumLoss(diagnosis::mayBeLost);
+                    ? QuorumLoss.detect(view, target.dir())
+                    : QuorumLoss.detect(view, target.dir(), diagnosis::mayBeLost);
             String furtherHint = lost.hasNoAffectedGroups()
                     ? locateFullDisk(diagnosis)
-                    : lost.referToDoctor(shell.settings().commandPrefix());
+                    : lost.describeWithRecovery(shell.settings().commandPrefix());
             return new FailureExplanation(error, request, diagnosis, shell.describe(diagnosis), colocatedNodeId)
                     .explain(furtherHint, !shell.console().isStderrTty());
         } catch (KvException | UserException | Shell.CancelledException e) {

@@ -63,14 +63,7 @@ public record Target(
             if (dir == null || !dir.exists()) {
                 throw ClusterDir.noneRuns(KvctlHome.locate(env), requested, null);
             }
-            Endpoints endpoints = dir.endpoints();
-            String[] addresses = new String[endpoints.nodes().size()];
-            for (int i = 0; i < addresses.length; i++) {
-                addresses[i] = endpoints.nodes().get(i).address();
-            }
-            Credentials credentials = applyCredentialOverrides(
-                    settings, dir.credentials(endpoints, !settings.auth().isDataOnly()));
-            return new Target(dir.name(), endpoints.clusterId(), List.of(addresses), dir, credentials);
+            return ofLocalCluster(dir, settings);
         } catch (UncheckedIOException e) {
             String hint = KvctlHome.hintForError(KvctlHome.locate(env), e.getCause());
             throw new UserException(ExitCode.CONFIG, FileErrorMessages.describe(e.getCause()), hint, e);
@@ -79,6 +72,17 @@ public record Target(
         } catch (IllegalArgumentException e) {
             throw UserException.usage(e.getMessage(), null);
         }
+    }
+
+    static Target ofLocalCluster(ClusterDir dir, GlobalSettings settings) {
+        Endpoints endpoints = dir.endpoints();
+        String[] addresses = new String[endpoints.nodes().size()];
+        for (int i = 0; i < addresses.length; i++) {
+            addresses[i] = endpoints.nodes().get(i).address();
+        }
+        Credentials credentials = applyCredentialOverrides(
+                settings, dir.credentials(endpoints, !settings.auth().isDataOnly()));
+        return new Target(dir.name(), endpoints.clusterId(), List.of(addresses), dir, credentials);
     }
 
     /** Overrides the discovered credentials with the token file and certificate directory that the user specified. */

@@ -67,6 +67,7 @@ public final class CommandTable {
               down        changes  process_control command.cluster.ClusterDownCommand
               restart     changes  process_control command.node.ClusterRestartCommand+
               repair      changes  process_control command.node.RepairCorruptNodeCommand*
+              recover     changes  repeatable      command.recovery.RecoverClusterCommand*
               status      reads    read            command.node.ClusterStatusCommand
               list        reads    quick           command.cluster.ClusterListCommand
               use         reads    quick           command.cluster.ClusterUseCommand

@@ -2,6 +2,8 @@ package kvctl.cli.command.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -18,6 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests what a backup saves after groups are lost. The controller and g1 are on n1 to n3, and g2 is on n4 to n6. */
@@ -94,7 +97,7 @@ final class BackupAfterLossTest {
 
         String warnings = backUp("--partial --quiet").assertSuccess().err();
 
-        assertThat(warnings.contains("g2 is unavailable and may have accepted later writes"))
+        assertThat(warnings.contains("where it was frozen for the move to g2"))
                 .as(warnings)
                 .isEqualTo(phase.compareTo(MigrationPhase.FREEZE) >= 0);
         assertThat(restoreAndRun("keys")).hasSameElementsAs(keysOfGroup(1));
@@ -131,7 +134,7 @@ final class BackupAfterLossTest {
     @Test
     void lostShardsAreLeftOutOnlyOnRequestAndRestoreReportsThem() {
         kill("n4 n5 n6");
-        assertThat(backUp("").err()).contains("stop the writers", "rest.backup --partial");
+        assertThat(backUp("").err()).contains(" cluster recover");
         assertThat(backUp("--from n1").err()).contains("add --partial");
         assertThat(file).doesNotExist();
 
@@ -141,7 +144,7 @@ final class BackupAfterLossTest {
         try (SimulatedShell target = new SimulatedShell(2, 3, home)) {
             SimulatedShell.CommandResult restore = target.run("restore --quiet -o json '" + file + "'");
             assertThat(restore.assertSuccess().out()).contains("\"missing_shards\":6");
-            assertThat(restore.err()).startsWith("The backup is partial").isEqualTo(backup.err());
+            assertThat(restore.err()).startsWith("All keys of shards ").isEqualTo(backup.err());
         }
     }
 
@@ -150,6 +153,69 @@ final class BackupAfterLossTest {
         kill("n5 n6");
         assertThat(backUp("--partial").err()).contains("--from n4");
         assertThat(file).doesNotExist();
+    }
+
+    @Test
+    void newestCopyIsSavedAndNamedEvenIfAnOlderOneIsRequested() {
+        String key = keysOfGroup(2).get(0);
+        run("replica add g2 n1 --wait", "transfer g2 n5", "isolate n4", "put " + key + " new", "sleep 2s");
+        run("kill n5 n1", "heal", "sleep 10s");
+
+        String warnings = backUp("--from n4 --quiet").assertSuccess().err();
+
+        assertThat(warnings).contains("may be missing: the newest copy is from n6.");
+        assertThat(restoreAndRun("get " + key)).containsExactly("new");
+    }
+
+    @Test
+    void replicaOnANewDiskIsNoCopy() {
+        kill("n4 n5 n6");
+        for (int nodeId = 4; nodeId <= 6; nodeId++) {
+            kvctl.cluster().wipe("n" + nodeId);
+        }
+        run("start n4 n5 n6 --wait 0", "sleep 20s");
+        assertThat(kvctl.run("status -o table").out()).contains("learner");
+
+        assertThat(kvctl.run("status").err()).contains("g2 has lost most of its disks.", " cluster recover");
+        assertThat(backUp("--from n4").assertExitCode(ExitCode.NO_QUORUM.code()).err())
+                .contains("add --partial");
+        assertThat(backUp("--partial -o json").assertSuccess().out()).contains("\"missing_shards\":6");
+        assertThat(restoreAndRun("keys")).hasSameElementsAs(keysOfGroup(1));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"kill n4 n5 n6, --partial", "kill n5 n6, --from n4", "delete --prefix key, ''"})
+    void backupThatLacksDataKeepsTheFileThatItReplaces(String loss, String options) throws IOException {
+        backUp("").assertSuccess();
+        backUp("").assertSuccess();
+        byte[] complete = Files.readAllBytes(file);
+        run(loss, "sleep 10s");
+
+        assertThat(backUp(options + " --quiet").assertSuccess().err()).contains("renamed to", "rest-1.backup");
+        backUp(options).assertSuccess();
+
+        assertThat(home.resolve("rest-1.backup")).hasBinaryContent(complete);
+    }
+
+    @Test
+    void checkShowsWhatABackupLacksWithoutACluster() throws IOException {
+        kill("n2 n3 n4 n5 n6");
+        backUp("--from n1 --partial").assertSuccess();
+        kill("n1");
+        String check = "restore --check -o json '" + file + "'";
+
+        JsonNode row =
+                new ObjectMapper().readTree(kvctl.run(check).assertSuccess().out());
+
+        assertThat(row.get("keys").asInt()).isEqualTo(keysOfGroup(1).size());
+        assertThat(row.get("cluster").asText()).isEqualTo(kvctl.cluster().map().clusterId());
+        assertThat(row.get("incomplete").toString()).isEqualTo("[\"0-5\"]");
+        assertThat(row.get("missing").toString()).isEqualTo("[\"6-11\"]");
+        byte[] bytes = Files.readAllBytes(file);
+        bytes[bytes.length - BackupBlock.END_MARKER_BYTES - 1] ^= 1;
+        Files.write(file, bytes);
+        assertThat(kvctl.run(check).assertExitCode(ExitCode.CONFIG.code()).err())
+                .contains("is corrupt in block");
     }
 
     @Test
@@ -164,7 +230,7 @@ final class BackupAfterLossTest {
     void ordinaryBackupDoesNotReadFrozenCopy() {
         moveShardUntil(MigrationPhase.FREEZE);
         assertThat(backUp("").code()).isNotZero();
-        assertThat(backUp("--from n1").assertSuccess().err()).doesNotContain("later writes");
+        assertThat(backUp("--from n1").assertSuccess().err()).doesNotContain("may be missing");
         assertThat(restoreAndRun("keys")).hasSameElementsAs(KEYS);
     }
 

@@ -13,6 +13,7 @@ import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
 import org.junit.jupiter.api.Test;
 
 /** Tests how {@code backup --from} chooses the source node for each Raft group. */
@@ -28,7 +29,8 @@ final class BackupCommandTest {
             mapNodes.add(new ShardMap.Node(id, "n" + id, "127.0.0.1", 7100 + id));
             List<NodeStatus.Replica> replicas = new ArrayList<>();
             for (int group = 1; group < nodeStates[id - 1].length; group++) {
-                int applied = (int) nodeStates[id - 1][0];
+                boolean isEmpty = nodeStates[id - 1][group].equals("wiped");
+                int applied = isEmpty ? 0 : (int) nodeStates[id - 1][0];
                 replicas.add(new NodeStatus.Replica(
                         group,
                         "g" + group,
@@ -37,7 +39,7 @@ final class BackupCommandTest {
                         0,
                         9,
                         applied,
-                        9,
+                        isEmpty ? 0 : 9,
                         1,
                         5,
                         2,
@@ -54,7 +56,8 @@ final class BackupCommandTest {
                 .mapToObj(id -> new ShardMap.Group(id, "g" + id, List.of(1, 2, 3), 0))
                 .toList();
         return new ClusterView(
-                new ShardMap(1, 1, "id", new int[] {1}, new int[1], groups, mapNodes, ShardMap.Steering.FREE), nodes);
+                new ShardMap(1, 1, "id", new int[] {1, 2, 3}, new int[3], groups, mapNodes, ShardMap.Steering.FREE),
+                nodes);
     }
 
     private static Object[] appliedIndexAndRoles(Object... appliedAndRoles) {
@@ -67,24 +70,30 @@ final class BackupCommandTest {
                 appliedIndexAndRoles(9, "leader", "leader", "wiped"),
                 appliedIndexAndRoles(7, "follower", "diverged", "candidate"),
                 appliedIndexAndRoles(8, "follower", "follower", "candidate"));
-        assertThat(BackupSources.selectSourceNodes(view, List.of(2)))
-                .containsOnlyKeys(2, 3)
-                .containsValue(2);
-        assertThat(BackupSources.selectSourceNodes(view, List.of(2, 3)))
-                .as("the node that has applied more entries is chosen")
-                .containsEntry(3, 3)
-                .containsEntry(2, 2)
-                .hasSize(2);
-        assertThat(BackupSources.selectSourceNodes(view, List.of(1)))
-                .as("n1 has no data that a leader is missing")
-                .isEmpty();
+        assertThat(selectSourceNodes(view, 2))
+                .as("the leader, the diverged replica, and the replica that has applied the most entries")
+                .containsExactly(0, 2, 3);
+        assertThat(selectSourceNodes(view, 2, 3)).containsExactly(0, 2, 3);
+        assertThat(selectSourceNodes(view, 1))
+                .as("an empty replica is not read")
+                .containsExactly(0, 0, 3);
+    }
+
+    /** Returns the node from which each shard is read, or 0 for the leader. Group 1 serves shard 0, and so on. */
+    private static List<Integer> selectSourceNodes(ClusterView view, Integer... requested) {
+        List<ShardStatus> shards = IntStream.range(0, 3)
+                .mapToObj(shard -> new ShardStatus(shard, shard + 1, "serving", 1, 0, 0, 0, 0, 0, 0, 0, ""))
+                .toList();
+        BackupSources sources = new BackupSources(view, List.of(requested), nodeId -> shards);
+        return IntStream.range(0, 3)
+                .mapToObj(shard -> sources.select(shard).nodeId())
+                .toList();
     }
 
     @Test
     void backupFailsIfSourceNodeIsUnreachable() {
         ClusterView view =
                 createClusterView(appliedIndexAndRoles(9, "leader", "leader", "leader"), appliedIndexAndRoles(0));
-        assertThatThrownBy(() -> BackupSources.selectSourceNodes(view, List.of(2)))
-                .isInstanceOf(KvException.class);
+        assertThatThrownBy(() -> selectSourceNodes(view, 2)).isInstanceOf(KvException.class);
     }
 }

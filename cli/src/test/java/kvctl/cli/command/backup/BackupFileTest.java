@@ -64,10 +64,11 @@ final class BackupFileTest {
         assertThat(summary.keys()).isEqualTo(3);
         assertThat(summary.maxVersion()).isEqualTo(9);
         List<String> found = new ArrayList<>();
-        summary.forEachRow(
-                writeFile(createBackupBytes()),
-                "x.backup",
-                row -> found.add(new String(row.key(), UTF_8) + row.version()));
+        summary.forEachBlock(writeFile(createBackupBytes()), "x.backup", shard -> true, block -> {
+            if (block instanceof BackupBlock.Rows rows) {
+                rows.rows().forEach(row -> found.add(new String(row.key(), UTF_8) + row.version()));
+            }
+        });
         assertThat(found).containsExactly("a4", "b9", "c1");
     }
 

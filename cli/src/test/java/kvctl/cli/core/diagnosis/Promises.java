@@ -62,6 +62,11 @@ final class Promises {
                     .allMatch(shard -> excepted.contains(shard) || exceptsMoves && map.taker(shard) != null);
         }
         assertThat(text).as("%s advises a rebuild", view).doesNotContain("--purge");
+        if (text.contains("cluster recover")) {
+            assertThat(text)
+                    .as("%s advises a recovery without a condition", view)
+                    .contains("lost for good");
+        }
         if (text.contains("lost for good")) {
             assertThat(text.replaceFirst(".*?([Ii]f [n\\d, ]+ (is|are) lost for good).*", "$1")
                             .split("[ ,]+"))

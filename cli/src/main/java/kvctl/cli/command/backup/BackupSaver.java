@@ -1,0 +1,205 @@
+package kvctl.cli.command.backup;
+
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.KeyProgress;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.client.Reads;
+import kvctl.client.Result;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Response;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+
+/** Reads a snapshot of each shard from running nodes and writes it to a backup. An instance writes one backup. */
+public final class BackupSaver {
+    private static final byte[] FIRST_KEY = new byte[0];
+
+    /** The maximum number of attempts to back up one shard. Attempts are {@code RETRY_DELAY_MS} apart. */
+    private static final int MAX_SHARD_ATTEMPTS = 20;
+
+    private static final long RETRY_DELAY_MS = 500;
+
+    private final Shell shell;
+    private final ClusterConnection connection;
+    private final List<Integer> fromNodeIds;
+    private final boolean allowsPartial;
+    private final long totalKeys;
+    private final KeyProgress progress;
+    private final SnapshotPrefetcher snapshots;
+    private final int shardCount;
+
+    /** Null in an ordinary backup, which reads each shard from its leader. */
+    private @Nullable BackupSources sources;
+
+    /** The source of the latest request for each shard. */
+    private final Map<Integer, BackupSources.Source> sourceByShard = new TreeMap<>();
+
+    private long savedKeys;
+
+    /**
+     * Chooses the sources of a backup.
+     *
+     * @param fromNodeIds the nodes whose groups are read even without a leader
+     * @param allowsPartial whether to leave out the shards of which no responding node has a copy
+     */
+    public BackupSaver(Shell shell, ClusterView view, List<Integer> fromNodeIds, boolean allowsPartial) {
+        this.shell = shell;
+        this.connection = shell.connection();
+        this.fromNodeIds = fromNodeIds;
+        this.allowsPartial = allowsPartial;
+        this.sources = allowsPartial || !fromNodeIds.isEmpty() ? findSources(view) : null;
+        this.shardCount = view.map().shardGroups().length;
+        totalKeys = view.nodes().stream()
+                .filter(ClusterView.Node::isUp)
+                .flatMap(node -> node.status().replicas().stream())
+                .collect(Collectors.toMap(NodeStatus.Replica::groupId, NodeStatus.Replica::keys, Math::max))
+                .values()
+                .stream()
+                .mapToLong(keys -> keys)
+                .sum();
+        progress = new KeyProgress(shell, "saved");
+        snapshots = new SnapshotPrefetcher(
+                connection,
+                shardCount,
+                this::isOmitted,
+                this::requestFirstPage,
+                () -> shell.clock().nowNs() / 1_000_000);
+    }
+
+    private BackupSources findSources(ClusterView view) {
+        return new BackupSources(
+                view,
+                fromNodeIds,
+                id -> connection.sendAndAwait(client -> client.admin().shardsAsync(id)));
+    }
+
+    /** Writes the header and all shards, but not the end marker. */
+    public void save(BackupWriter out) throws IOException {
+        if (sources != null) {
+            sources.describeUnappliedEntries().forEach(shell::printWarning);
+        }
+        out.writeHeader(connection.fetchShardMap().clusterId(), shardCount);
+        for (int shard = 0; shard < shardCount; shard++) {
+            savedKeys += saveShardWithRetries(shard, out);
+        }
+    }
+
+    /**
+     * Backs up one shard and returns the number of its keys. If the node that holds the shard's snapshot fails, the
+     * shard is backed up again from its first key.
+     */
+    private long saveShardWithRetries(int shard, BackupWriter out) throws IOException {
+        for (int attempt = 1; ; attempt++) {
+            Result firstPage = openSnapshot(shard);
+            if (firstPage == null) {
+                out.write(new BackupBlock.MissingShard(shard));
+                return 0;
+            }
+            try {
+                return saveShard(shard, firstPage, out);
+            } catch (KvException e) {
+                if (!e.code().retryable() || attempt == MAX_SHARD_ATTEMPTS) {
+                    throw e;
+                } else if (e.code() == KvException.Code.CONFLICT) {
+                    shell.printInfo("Saving shard " + shard + " again. " + e.getMessage());
+                }
+            }
+            shell.sleep(RETRY_DELAY_MS);
+        }
+    }
+
+    private boolean isOmitted(int shard) {
+        return allowsPartial && sources.isLost(shard);
+    }
+
+    /**
+     * Returns the first page of a shard's snapshot, or null if the shard is left out. Without --timeout, this waits for
+     * an election.
+     */
+    private @Nullable Result openSnapshot(int shard) {
+        return shell.retry(
+                shell.settings().timeoutOrDefault(ClusterView.ELECTION_WAIT_MS),
+                RETRY_DELAY_MS,
+                ClusterConnection::isRetryable,
+                last -> tryOpenSnapshot(shard));
+    }
+
+    private @Nullable Result tryOpenSnapshot(int shard) {
+        try {
+            return isOmitted(shard) ? null : snapshots.awaitFirstPage(shard);
+        } catch (KvException e) {
+            if (sources == null || !e.code().retryable()) {
+                throw e;
+            }
+            // The shard may have moved, or its node may have failed, since the sources were chosen.
+            sources = findSources(connection.fetchClusterViewWithFullTimeout());
+            BackupSources.Source source = sources.select(shard);
+            if (isOmitted(shard)) {
+                return null;
+            } else if (!source.equals(sourceByShard.get(shard))) {
+                return snapshots.awaitFirstPage(shard);
+            } else if (!source.isFrozen() || e.code() != KvException.Code.NO_LEADER) {
+                throw e;
+            }
+            reportRefusedFrozenCopy(shard, connection.shardMap().nodeName(source.nodeId()), e);
+            return null;
+        }
+    }
+
+    /** Fails because a node refuses to read the only copy of a shard, or only warns if the backup may be partial. */
+    private void reportRefusedFrozenCopy(int shard, String node, KvException refusal) {
+        String problem = node + " cannot read its frozen copy of shard " + shard
+                + ": it runs an older release, or it has begun to delete the copy.";
+        if (!allowsPartial) {
+            throw new UserException(
+                    ExitCode.of(refusal.code().exitCode()),
+                    problem,
+                    "restart " + node + " with this release, or add --partial to save the other shards",
+                    refusal);
+        }
+        shell.printWarning(problem);
+    }
+
+    private CompletableFuture<Result> requestFirstPage(int shard) {
+        BackupSources.Source source = sources == null ? BackupSources.Source.LEADER : sources.select(shard);
+        sourceByShard.put(shard, source);
+        Reads reads = source.isStale() ? Reads.STALE : null;
+        return connection.send(
+                client -> client.with(reads).admin().snapshotPageAsync(shard, source.nodeId(), 0, FIRST_KEY));
+    }
+
+    private long saveShard(int shard, Result first, BackupWriter out) throws IOException {
+        Response.ViewPage view = (Response.ViewPage) first.response();
+        out.write(new BackupBlock.ShardStart(shard, view.page().shardVersion()));
+        long keys = 0;
+        while (true) {
+            List<Response.Row> rows = view.page().rows();
+            out.write(new BackupBlock.Rows(rows));
+            keys += rows.size();
+            progress.update(savedKeys + keys, totalKeys);
+            if (!view.page().more()) {
+                String incompleteSource = sourceByShard.get(shard).incompleteSource();
+                if (incompleteSource != null) {
+                    out.write(new BackupBlock.IncompleteShard(shard, incompleteSource));
+                }
+                return keys;
+            }
+            long viewId = view.viewId();
+            byte[] last = rows.get(rows.size() - 1).key();
+            byte[] next = Arrays.copyOf(last, last.length + 1);
+            view = (Response.ViewPage) connection
+                    .sendAndAwait(client -> client.admin().snapshotPageAsync(shard, first.nodeId(), viewId, next))
+                    .response();
+        }
+    }
+}

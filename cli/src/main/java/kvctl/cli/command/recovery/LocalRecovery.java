@@ -1,0 +1,219 @@
+package kvctl.cli.command.recovery;
+
+import java.io.IOException;
+import java.util.List;
+import kvctl.cli.command.backup.BackupLoader;
+import kvctl.cli.command.backup.BackupSummary;
+import kvctl.cli.command.certs.NodeSecurityCheck;
+import kvctl.cli.command.launch.ClusterLock;
+import kvctl.cli.command.launch.ClusterStartPlan;
+import kvctl.cli.command.launch.LocalNodeProcesses;
+import kvctl.cli.core.shell.ConfirmPrompt;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.InitialTopologyFactory;
+import kvctl.cluster.local.RecoveryDir;
+import kvctl.cluster.process.NodeProcessManager;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.QuorumLoss;
+import kvctl.node.topology.NodeFiles;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+
+/** Recovers a cluster whose nodes all run on this machine. The caller must hold the cluster's lock. */
+final class LocalRecovery {
+    private final Shell shell;
+    private final ClusterDir dir;
+    private final RemainingData data;
+    private final Options options;
+    private final Topology topology;
+
+    /**
+     * The options of the command.
+     *
+     * @param isForced whether to recover a cluster in which no group has lost its majority
+     * @param waitMs how long to wait for nodes to start
+     */
+    record Options(boolean isConfirmed, boolean isForced, long waitMs) {}
+
+    /** A finished recovery, with the directory that keeps the old data. */
+    record Result(BackupSummary summary, RecoveryDir kept) {}
+
+    LocalRecovery(Shell shell, ClusterDir dir, RemainingData data, Options options) {
+        this.shell = shell;
+        this.dir = dir;
+        this.data = data;
+        this.options = options;
+        this.topology = LocalNodeProcesses.readTopology(dir);
+    }
+
+    /** Finishes a recovery that was interrupted after its commit. Returns null if there is none to finish. */
+    @Nullable
+    Result resume() throws IOException {
+        RecoveryDir committed = RecoveryDir.committed(dir);
+        if (!committed.exists()) {
+            return null;
+        }
+        if (topology.present().stream().anyMatch(node -> NodeFiles.hasLostData(dir.dataDir(node.name())))) {
+            committed.finish(); // The recovered cluster has been in use, and has lost disks itself.
+            return null;
+        }
+        shell.printInfo("Finishing the interrupted recovery of '" + dir.name() + "'.");
+        return start(
+                committed,
+                BackupSummary.verifyAndSummarize(
+                        committed.backupFile(), committed.backupFile().toString()));
+    }
+
+    /**
+     * Saves the remaining data, asks for confirmation and replaces the cluster.
+     *
+     * @param view the status of the nodes, or null if none responds
+     */
+    Result run(@Nullable ClusterView view) throws IOException {
+        RecoveryDir recovery = RecoveryDir.unfinished(dir);
+        NodeProcessManager.killProcessesIn(recovery.root());
+        ClusterDir.deleteTree(recovery.root());
+        ClusterDir.createDirectories(recovery.root());
+        RecoveryDir committed;
+        BackupSummary summary;
+        try {
+            RemainingData.Saved saved = topology.isInMemory() ? saveMemory(view, recovery) : saveDisks(recovery);
+            summary = saved.summary();
+            Topology next = InitialTopologyFactory.fromShardMap(topology, withLocalNodes(saved.map()));
+            // Nodes that keep their data in memory are loaded after their final start.
+            long lifetimeId = topology.isInMemory()
+                    ? 0
+                    : new NewClusterBuilder(shell, recovery).build(next, summary, options.waitMs());
+            shell.throwIfCancelled();
+            committed = recovery.commit(next, lifetimeId);
+        } finally {
+            if (!recovery.newCluster().exists()) {
+                ClusterDir.deleteTree(recovery.root()); // Otherwise the user may need the new nodes' logs.
+            }
+        }
+        ClusterLock.installRecoveredCluster(dir);
+        return start(committed, summary);
+    }
+
+    private RemainingData.Saved saveMemory(@Nullable ClusterView view, RecoveryDir recovery) throws IOException {
+        if (view == null) {
+            throw new UserException(
+                    ExitCode.UNREACHABLE,
+                    "Cluster '" + dir.name() + "' keeps its data in memory, and no node responds.",
+                    "kvctl -c " + dir.name() + " mend");
+        }
+        List<String> lostGroups = QuorumLoss.detect(
+                        view, dir, id -> !dir.state(view.map().nodeName(id)).alive())
+                .groups();
+        requireLoss(lostGroups, List.of());
+        RemainingData.Saved saved = data.saveFromNodes(view, recovery.backupFile());
+        saved.warnings().forEach(shell::printWarning);
+        shell.printWarning("The data is in memory, so any write since the start of this command may be lost too.");
+        confirm(saved.summary());
+        return saved;
+    }
+
+    /** Saves the data for the user's decision, and again after the nodes have stopped if any was running. */
+    private RemainingData.Saved saveDisks(RecoveryDir recovery) throws IOException {
+        boolean wasRunning = dir.running();
+        RemainingData.Saved preview;
+        try (SurvivingDisks disks = SurvivingDisks.read(shell, dir, topology)) {
+            if (hasRemoteNodes(disks.shardMap())) {
+                throw new UserException(
+                        ExitCode.CONFLICT,
+                        "Cluster '" + dir.name()
+                                + "' has nodes on other machines, so its data is read through the nodes.",
+                        "start the nodes that still have their disks, and run the command again");
+            }
+            requireLoss(disks.findLostGroups(), disks.lostNodes());
+            NodeSecurityCheck.run(dir, topology, topology.present());
+            preview = data.saveFromDisks(disks, recovery.backupFile());
+        }
+        preview.warnings().forEach(shell::printWarning);
+        confirm(preview.summary());
+        LocalNodeProcesses.killAll(dir);
+        topology.present()
+                .forEach(node ->
+                        ClusterStartPlan.checkPortAvailable(dir, node, "free that port, and run the command again"));
+        if (!wasRunning) {
+            return preview;
+        }
+        try (SurvivingDisks disks = SurvivingDisks.read(shell, dir, topology)) {
+            RemainingData.Saved saved = data.saveFromDisks(disks, recovery.backupFile());
+            saved.warnings().stream()
+                    .filter(warning -> !preview.warnings().contains(warning))
+                    .forEach(shell::printWarning);
+            return saved;
+        }
+    }
+
+    boolean hasRemoteNodes(ShardMap map) {
+        List<String> known =
+                topology.nodes().stream().map(Topology.Node::firstName).toList();
+        return map.nodes().stream().anyMatch(node -> !known.contains(node.name()));
+    }
+
+    private void requireLoss(List<String> lostGroups, List<String> lostNodes) {
+        if (!lostGroups.isEmpty()) {
+            shell.printInfo(QuorumLoss.describeGroups(lostGroups));
+            return;
+        }
+        if (options.isForced()) {
+            return;
+        }
+        String kvctl = "\n  kvctl -c " + dir.name() + " ";
+        List<String> stopped = topology.present().stream()
+                .map(Topology.Node::name)
+                .filter(node -> !lostNodes.contains(node) && !dir.state(node).alive())
+                .toList();
+        StringBuilder hint = new StringBuilder("this repairs the cluster without losing data:");
+        if (lostNodes.isEmpty()) {
+            hint.append(kvctl).append("mend");
+        } else if (!stopped.isEmpty()) {
+            hint.append(kvctl).append("start ").append(String.join(" ", stopped));
+        }
+        lostNodes.forEach(node -> hint.append(kvctl).append("node replace ").append(node));
+        throw new UserException(
+                ExitCode.UNSAFE, "Every group still has most of its disks, so nothing was changed.", hint.toString());
+    }
+
+    private void confirm(BackupSummary summary) {
+        shell.printInfo(data.describeTotal(summary));
+        String question = "Replace cluster '" + dir.name() + "' with a new one that has these keys?";
+        if (!options.isConfirmed() && !ConfirmPrompt.confirm(shell, question)) {
+            throw new UserException(
+                    ExitCode.UNSAFE, "Not confirmed: nothing was changed.", "--yes recovers without asking");
+        }
+    }
+
+    /** Returns the map with the cluster's present nodes, because the surviving disks may not know the latest changes. */
+    private ShardMap withLocalNodes(ShardMap map) {
+        return map.withNodes(topology.present().stream()
+                .map(node -> new ShardMap.Node(
+                        node.id(),
+                        node.name(),
+                        node.host(),
+                        node.port(),
+                        node.settings().zone()))
+                .toList());
+    }
+
+    private Result start(RecoveryDir committed, BackupSummary summary) throws IOException {
+        shell.selection().disconnect();
+        LocalNodeProcesses processes = LocalNodeProcesses.of(shell, dir);
+        processes.start(
+                processes.topology().present().stream()
+                        .filter(node -> !dir.state(node.name()).alive())
+                        .toList(),
+                options.waitMs());
+        if (topology.isInMemory()) {
+            new BackupLoader(shell, shell.connection(), summary)
+                    .load(committed.backupFile(), committed.backupFile().toString());
+        }
+        return new Result(summary, committed.finish());
+    }
+}

@@ -1,0 +1,96 @@
+package kvctl.cli.command.recovery;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import kvctl.cli.command.backup.BackupLoader;
+import kvctl.cli.command.backup.BackupSummary;
+import kvctl.cli.command.launch.BasePort;
+import kvctl.cli.command.launch.ClusterStartPlan;
+import kvctl.cli.command.launch.PortReservation;
+import kvctl.cli.command.launch.SupersededDisks;
+import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.local.RecoveryDir;
+import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.NodeProcessManager;
+import kvctl.cluster.process.NodeStartupCoordinator;
+import kvctl.node.topology.Topology;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/**
+ * Creates the data directories of the new cluster. Its nodes run on other ports while the keys are loaded, so that no
+ * client of the old cluster sees a part of them, and they exit with this process.
+ */
+final class NewClusterBuilder implements NodeStartupCoordinator.ProgressListener {
+    private final Shell shell;
+    private final RecoveryDir recovery;
+    private final long startNs = System.nanoTime();
+
+    NewClusterBuilder(Shell shell, RecoveryDir recovery) {
+        this.shell = shell;
+        this.recovery = recovery;
+    }
+
+    /** Starts the nodes, loads the saved keys and stops the nodes. Returns the lifetime id of the new cluster. */
+    long build(Topology topology, BackupSummary summary, long waitMs) throws IOException {
+        ClusterDir dir = recovery.newCluster();
+        List<String> nodes =
+                topology.present().stream().map(Topology.Node::name).toList();
+        try {
+            start(topology, waitMs);
+            try (ClusterConnection connection = ClusterConnection.open(shell, dir, waitMs)) {
+                new BackupLoader(shell, connection, summary)
+                        .load(recovery.backupFile(), recovery.backupFile().toString());
+            }
+        } catch (UserException | KvException e) {
+            UserException error = shell.errorReporter().toUserException(e);
+            throw new UserException(
+                    error.code() == ExitCode.UNKNOWN_OUTCOME ? ExitCode.NO_QUORUM : error.code(),
+                    "The new cluster could not be built. " + error.getMessage(),
+                    "the old data is unchanged, so you can run the command again; the new nodes' logs are in "
+                            + dir.logDir("NODE"),
+                    e);
+        } finally {
+            new NodeProcessManager(dir).stop(nodes, NodeProcessManager.STOP_TIMEOUT_MS);
+        }
+        return SupersededDisks.readLifetimeId(dir, nodes.get(0));
+    }
+
+    private void start(Topology topology, long waitMs) throws IOException {
+        ClusterDir dir = recovery.newCluster();
+        Launch old = recovery.cluster().launch().orElse(Launch.PLAIN);
+        Launch launch = new Launch(Optional.of(ProcessRef.self()), old.jvmArgs(), old.insecure());
+        try (PortReservation ports = new PortReservation()) {
+            int basePort = ports.reserveRange(KvctlHome.locate(shell.console().env()), topology.present());
+            Topology moved = BasePort.apply(topology, basePort);
+            new ClusterStartPlan(dir, moved, false).persist(launch);
+            NodeStartupCoordinator boot = new NodeStartupCoordinator(
+                    dir, moved, new NodeLauncher(dir, launch, shell.console().env()), this);
+            boot.start(moved.present());
+            boot.awaitReady(waitMs, shell::isCancelled);
+            shell.throwIfCancelled();
+        }
+    }
+
+    @Override
+    public long elapsedMs() {
+        return (System.nanoTime() - startNs) / 1_000_000;
+    }
+
+    @Override
+    public void onStartupStep(String subject, String step) {
+        // The temporary ports and processes would only confuse the user.
+    }
+
+    @Override
+    public void onMessage(String text) {
+        shell.console().printErr(text);
+    }
+}

@@ -1,0 +1,194 @@
+package kvctl.cli.command.recovery;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.backup.BackupSummary;
+import kvctl.cli.command.launch.ClusterLock;
+import kvctl.cli.command.launch.LocalNodeProcesses;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.output.ShardRanges;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.QuorumLoss;
+import kvctl.platform.PlatformFiles;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code kvctl cluster recover}. The package documentation explains the method. */
+@Command(
+        name = "recover",
+        header = "Bring back a cluster in which a group has lost most of its disks.",
+        description =
+                "%nFinds the newest copy of each shard and shows what may be lost. After a confirmation, a cluster on"
+                        + " this machine starts again with that data, and with the same name, addresses and credentials. The old"
+                        + " data is kept. If the command is interrupted, run it again. For a cluster on other machines, it saves"
+                        + " the data to a file and prints the remaining steps.",
+        footer = {
+            "  Recover the current cluster, whether or not it is running:",
+            "    kvctl cluster recover",
+            "  Take the shards that no disk has from a backup:",
+            "    kvctl cluster recover --backup cities.backup"
+        })
+final class RecoverClusterCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(paramLabel = "NAME", arity = "0..1", description = "The cluster (default: the current one).")
+    private @Nullable String name;
+
+    @Option(
+            names = "--backup",
+            paramLabel = "FILE",
+            description = "A backup that supplies the shards of which the nodes have no copy, or an older one.")
+    private @Nullable Path backup;
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Don't ask, although the latest writes may be lost.")
+    private boolean yes;
+
+    @Option(names = "--force", description = "Recover even if every group seems to have most of its disks.")
+    private boolean force;
+
+    @Option(
+            names = "--wait",
+            paramLabel = "TIME",
+            description = "How long to wait until the new nodes are ready (default 30s).")
+    private @Nullable String wait;
+
+    RecoverClusterCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        shell.rejectRawFormat("cluster-recover");
+        if (name != null) {
+            shell.applySettings(shell.settings().withCluster(name));
+            shell.requireBuiltInStore("cluster recover");
+        }
+        long waitMs = LocalNodeProcesses.startTimeoutMs(shell, wait);
+        if (waitMs == 0) {
+            throw UserException.usage("--wait must be more than 0, because the new nodes load the keys.", null);
+        }
+        RemainingData data = new RemainingData(shell, backup == null ? null : FallbackBackup.read(shell, backup));
+        if (shell.selection().isRemote()) {
+            saveDeployedCluster(shell.connection().fetchClusterViewWithFullTimeout(), data);
+            return 0;
+        }
+        ClusterDir dir = shell.selection().localCluster();
+        shell.applySettings(shell.settings().withCluster(dir.name()));
+        return ClusterLock.withLockForRecovery(shell, dir, () -> {
+            recoverLocalCluster(dir, data, new LocalRecovery.Options(yes, force, waitMs));
+            return 0;
+        });
+    }
+
+    private void recoverLocalCluster(ClusterDir dir, RemainingData data, LocalRecovery.Options options)
+            throws IOException {
+        LocalRecovery recovery = new LocalRecovery(shell, dir, data, options);
+        LocalRecovery.Result result = recovery.resume();
+        if (result != null) {
+            result.summary().warnings().forEach(shell::printWarning);
+        } else {
+            ClusterView view = fetchViewIfRunning(dir);
+            if (view != null && recovery.hasRemoteNodes(view.map())) {
+                saveDeployedCluster(view, data);
+                return;
+            }
+            if (view != null && view.isSettled() && !force) {
+                shell.printInfo("Cluster '" + dir.name() + "' is healthy, so there is nothing to recover.");
+                openResult().close();
+                return;
+            }
+            result = recovery.run(view);
+        }
+        shell.printInfo("Cluster '" + dir.name() + "' is running again.");
+        printResult(result.summary(), result.kept().backupFile());
+        shell.printInfo("The old data stays in " + result.kept().root() + " until you delete it.");
+    }
+
+    private @Nullable ClusterView fetchViewIfRunning(ClusterDir dir) {
+        try {
+            return dir.running() ? shell.connection().fetchClusterView(null) : null;
+        } catch (KvException e) {
+            return null; // The disks can be read without the nodes.
+        }
+    }
+
+    /** Saves the data of the responding nodes, and prints the steps that need the other machines. */
+    private void saveDeployedCluster(ClusterView view, RemainingData data) throws IOException {
+        QuorumLoss lost = QuorumLoss.detect(view, null, id -> true);
+        if (lost.hasNoAffectedGroups() && !force) {
+            throw new UserException(
+                    ExitCode.UNSAFE,
+                    "Every group still has a majority of running nodes with their data, so nothing was saved.",
+                    shell.settings().commandPrefix() + " doctor");
+        }
+        String baseName = ClusterDir.requireValidName(view.map().clusterId()) + "-recovered";
+        Path file = PlatformFiles.findUnusedNumberedPath(Path.of(baseName + ".backup"));
+        RemainingData.Saved saved = data.saveFromNodes(view, file);
+        if (!lost.unresponsive().isEmpty()) {
+            shell.printWarning("No response from " + String.join(", ", lost.unresponsive())
+                    + ". Start every node that still has its disk, and run this command again.");
+        }
+        saved.warnings().forEach(shell::printWarning);
+        shell.printInfo(data.describeTotal(saved.summary()));
+        printResult(saved.summary(), file);
+        // Every change of nodes or groups raises the revision.
+        printRemainingSteps(
+                file, view.map().revision() == 0 ? null : PlatformFiles.findUnusedNumberedPath(Path.of(baseName)));
+    }
+
+    /**
+     * Prints how to replace a deployed cluster.
+     *
+     * @param exportDir the directory for new deployment files, or null if the deployed ones are certain to be current
+     */
+    private void printRemainingSteps(Path file, @Nullable Path exportDir) {
+        String kvctl = "\n     " + shell.settings().commandPrefix() + " ";
+        List<String> steps = new ArrayList<>();
+        steps.add("Stop the clients. If they have written in the meantime, run this command again.");
+        if (exportDir != null) {
+            steps.add("Only if nodes or groups were added or removed since the deployment, write new files (the"
+                    + " format may also be k8s or compose), and copy the directory certs to them:" + kvctl
+                    + "topology export -f topology.yaml --format systemd --out " + exportDir);
+        }
+        steps.add("Stop all nodes. On every machine, even one that returns later, move away the data directory and"
+                + " the files origin and origin.copy if they are next to it.");
+        steps.add("Start all nodes, and load the keys before you start the clients:" + kvctl + "restore " + file);
+        shell.printWarning("The cluster is unchanged. These steps replace it:");
+        for (int i = 0; i < steps.size(); i++) {
+            shell.printWarning((i + 1) + ". " + steps.get(i));
+        }
+    }
+
+    private RowWriter openResult() {
+        return shell.openRowWriter(
+                "cluster-recover",
+                Column.ofText("cluster"),
+                Column.ofInteger("keys"),
+                Column.ofText("incomplete"),
+                Column.ofText("missing"));
+    }
+
+    private void printResult(BackupSummary summary, Path file) {
+        try (RowWriter rows = openResult()) {
+            rows.writeRow(
+                    summary.header().cluster(),
+                    summary.keys(),
+                    ShardRanges.formatRanges(summary.incompleteShards()),
+                    ShardRanges.formatRanges(summary.missingShards()));
+            rows.writeTrailingField("backup", file.toString());
+        }
+    }
+}

@@ -1,0 +1,62 @@
+package kvctl.cli.command.recovery;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.cli.command.backup.BackupSaver;
+import kvctl.cli.command.backup.BackupSummary;
+import kvctl.cli.command.backup.BackupWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Words;
+import org.jspecify.annotations.Nullable;
+
+/** Writes the newest copy of each shard to a backup, from the disks or the running nodes, and from an earlier backup. */
+record RemainingData(Shell shell, @Nullable FallbackBackup fallback) {
+    /**
+     * A backup that has been written.
+     *
+     * @param map the newest shard map of the old cluster
+     * @param warnings the sentences that say what may be lost
+     */
+    record Saved(BackupSummary summary, ShardMap map, List<String> warnings) {}
+
+    Saved saveFromDisks(SurvivingDisks disks, Path file) throws IOException {
+        try (BackupWriter out = BackupWriter.forFile(file)) {
+            disks.save(out);
+            return finish(out, disks.shardMap(), disks.warnings());
+        }
+    }
+
+    Saved saveFromNodes(ClusterView view, Path file) throws IOException {
+        List<Integer> responding = view.nodes().stream()
+                .filter(ClusterView.Node::isUp)
+                .map(node -> node.info().nodeId())
+                .toList();
+        try (BackupWriter out = BackupWriter.forFile(file)) {
+            new BackupSaver(shell, view, responding, true).save(out);
+            return finish(out, view.map(), List.of());
+        }
+    }
+
+    private Saved finish(BackupWriter out, ShardMap map, List<String> earlierWarnings) throws IOException {
+        if (fallback != null) {
+            fallback.supplyShards(shell, out);
+        }
+        out.finish();
+        List<String> warnings = new ArrayList<>(earlierWarnings);
+        warnings.addAll(out.summary().warnings());
+        return new Saved(out.summary(), map, warnings);
+    }
+
+    /** Returns the text that says how much was found, and how to get more. */
+    String describeTotal(BackupSummary summary) {
+        String total = "Found " + Words.formatLargeCount(summary.keys(), "key");
+        if (summary.isComplete()) {
+            return total + ", with every acknowledged write.";
+        }
+        return total + (fallback == null ? ". With --backup FILE, a backup supplies missing or older shards." : ".");
+    }
+}

@@ -1,0 +1,53 @@
+package kvctl.cli.command.recovery;
+
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Predicate;
+import kvctl.node.OfflineNode;
+import kvctl.raft.Members;
+import org.jspecify.annotations.Nullable;
+
+/** The voters of a group that still have everything that they acknowledged, according to the group's newest log. */
+final class SurvivingVoters {
+    private final List<Members.Member> intact;
+    private final OfflineNode.@Nullable Replica newest;
+
+    SurvivingVoters(List<OfflineNode.Replica> all, int groupId) {
+        List<OfflineNode.Replica> replicas =
+                all.stream().filter(replica -> replica.groupId() == groupId).toList();
+        intact = replicas.stream()
+                .filter(replica -> !replica.isRecovering())
+                .map(OfflineNode.Replica::member)
+                .toList();
+        newest = replicas.stream()
+                .max(Comparator.comparingLong((OfflineNode.Replica replica) ->
+                                replica.lastEntry().term())
+                        .thenComparingLong(replica -> replica.lastEntry().index()))
+                .orElse(null);
+    }
+
+    /** Returns whether the survivors can elect a leader. */
+    boolean isMajority() {
+        return holdsForEachVoterSet(voters -> countIntact(voters) > voters.size() / 2);
+    }
+
+    /**
+     * Returns whether a replica has every committed entry. That holds for the newest log if the lost voters are no
+     * majority, because each commit then involved a survivor.
+     */
+    boolean provesComplete(OfflineNode.Replica replica) {
+        return holdsForEachVoterSet(voters -> voters.size() - countIntact(voters) <= voters.size() / 2)
+                && replica.lastEntry().equals(newest.lastEntry());
+    }
+
+    private boolean holdsForEachVoterSet(Predicate<List<Members.Member>> condition) {
+        Members members = newest == null ? Members.UNKNOWN : newest.members();
+        return !members.voters().isEmpty()
+                && condition.test(members.voters())
+                && (members.outgoing().isEmpty() || condition.test(members.outgoing()));
+    }
+
+    private long countIntact(List<Members.Member> voters) {
+        return voters.stream().filter(intact::contains).count();
+    }
+}
