@@ -30,7 +30,7 @@ record HelpExample(String line) {
         MEMBERSHIP("kvctl (node|replica|rebalance)\\b"),
         SHARDS("kvctl (join|leave|move|migrate|explain join)\\b"),
         PROCESSES(
-                "kvctl (kill|stop|start|restart|pause|resume|disk|slow|campaign|checkpoint|cluster (restart|repair|recover))\\b"
+                "kvctl (kill|stop|start|restart|pause|resume|disk|slow|campaign|snapshot|checkpoint|cluster (restart|repair|recover))\\b"
                         + "|client at"),
         FAULTS("kvctl (partition|isolate|cut|delay|drop|clog|duplicate|reorder|throttle|clock|heal|mend|transfer)\\b"),
         KEYS_AND_VIEWS(

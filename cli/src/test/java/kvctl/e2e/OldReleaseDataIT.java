@@ -245,6 +245,26 @@ final class OldReleaseDataIT {
         assertKeysMatchListing(listing, "version");
     }
 
+    @Test
+    void clusterWithCompactedLogsKeepsItsKeysAndItsDataVersion() throws Exception {
+        Path home = unzipHome("/release-a79a1d0e/home.zip");
+        Path dataVersion = home.resolve("clusters/demo/nodes/n1/data/data-version");
+        byte[] released = Files.readAllBytes(dataVersion);
+        startClusterOnFreePorts(home);
+        Path listing = home.resolve("keys.ndjson");
+        assertKeysMatchListing(listing);
+        assertConfigurationMatches(home.resolve("configuration.json"));
+
+        assertThat(kvctl.run("doctor").out()).contains("The data needs release dd0a4565 or later.");
+        assertThat(dataVersion).hasBinaryContent(released);
+
+        for (String prefix : List.of("before", "after")) {
+            kvctl.run("delete", "--prefix", prefix, "--yes").assertSuccess();
+        }
+        kvctl.run("restore", home.resolve("keys.backup").toString()).assertSuccess();
+        assertKeysMatchListing(listing, "version");
+    }
+
     /** Starts a cluster that was created with the base port 41001, and changes only its ports. */
     private void startClusterOnFreePorts(Path home) throws Exception {
         String topology = Pattern.compile("port: 4100(\\d)")

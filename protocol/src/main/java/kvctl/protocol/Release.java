@@ -15,7 +15,8 @@ public record Release(String commit, int protocolVersion) {
             new Release("059082ca", 9),
             new Release("5ef4c032", 11),
             new Release("e324afd5", 12),
-            new Release("dd0a4565", 13));
+            new Release("dd0a4565", 13),
+            new Release("a79a1d0e", 14));
 
     /** Returns the release before this build. */
     public static Release previous() {

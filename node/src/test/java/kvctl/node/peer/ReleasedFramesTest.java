@@ -19,7 +19,7 @@ import kvctl.protocol.ProtocolException;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks that frames of every kind, as the releases with protocol versions 8 to 13 encoded them, still decode to the
+ * Checks that frames of every kind, as the releases with protocol versions 8 to 14 encoded them, still decode to the
  * same fields and encode to the same bytes. Each heading in {@code released-frames.txt} is a frame in hexadecimal.
  */
 final class ReleasedFramesTest {
@@ -28,7 +28,7 @@ final class ReleasedFramesTest {
     @Test
     void handshakeOffersEveryReleasedVersion() {
         assertThat(Hello.OLDEST_VERSION).isEqualTo(1);
-        assertThat(Hello.VERSION).isGreaterThanOrEqualTo(13);
+        assertThat(Hello.VERSION).isGreaterThanOrEqualTo(14);
     }
 
     @Test

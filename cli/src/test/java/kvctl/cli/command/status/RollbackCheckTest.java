@@ -19,6 +19,7 @@ final class RollbackCheckTest {
     void namesTheOldestReleaseThatReadsTheNewestData() {
         assertThat(describe(10, 10)).isEqualTo("The data needs release 5ef4c032 or later.");
         assertThat(describe(7, 13)).isEqualTo("The data of n2 needs release dd0a4565 or later.");
+        assertThat(describe(14, 14)).isEqualTo("The data needs release a79a1d0e or later.");
         assertThat(describe(99, 99))
                 .isEqualTo(
                         "The data needs a release after %s, with protocol version 99.",
