@@ -1,7 +1,7 @@
 package kvctl.cli.command.deploy;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -9,16 +9,22 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
-import java.util.regex.Matcher;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import kvctl.node.topology.ServiceBuilder;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BuildInfo;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
+import org.yaml.snakeyaml.LoaderOptions;
+import org.yaml.snakeyaml.Yaml;
+import org.yaml.snakeyaml.constructor.SafeConstructor;
+import org.yaml.snakeyaml.error.YAMLException;
 
 /**
  * Exports a cluster as a Kubernetes StatefulSet. Its pods have ordinal names, so the exported topology uses these as
@@ -39,8 +45,7 @@ final class KubernetesExporter {
 
     private static final String EARLIER_VOLUME_SIZE = "10Gi";
     private static final String MANIFEST_FILE = "kvctl.yaml";
-    private static final Pattern STORAGE_REQUEST =
-            Pattern.compile("(?m)^[^#\\n]*\\bstorage: *[\"']?([0-9][0-9.]*[A-Za-z]*)");
+    private static final Pattern QUANTITY = Pattern.compile("[0-9][0-9.]*[A-Za-z0-9]*");
 
     private static final String MANIFEST_TEMPLATE = """
             # Cluster '%1$s', written by 'kvctl topology export --format k8s'. kustomization.yaml adds the topology and the secrets.
@@ -216,12 +221,53 @@ final class KubernetesExporter {
     /**
      * Returns the volume size in the manifest next to a deployed topology, or else that of earlier releases. Kubernetes
      * rejects a StatefulSet whose volume size has changed.
+     *
+     * @param warn receives a warning if the manifest exists, but the size cannot be read from it
      */
-    static String readDeployedVolumeSize(Path topologyFile) throws IOException {
+    static String readDeployedVolumeSize(Path topologyFile, Topology topology, Consumer<String> warn)
+            throws IOException {
         Path manifest = topologyFile.resolveSibling(MANIFEST_FILE);
-        Matcher request = STORAGE_REQUEST.matcher(
-                Files.isRegularFile(manifest) ? Files.readString(manifest, StandardCharsets.ISO_8859_1) : "");
-        return request.find() ? request.group(1) : EARLIER_VOLUME_SIZE;
+        if (!Files.isRegularFile(manifest)) {
+            return EARLIER_VOLUME_SIZE;
+        }
+        Optional<String> size = findVolumeSize(Files.readAllBytes(manifest), resourceName(topology));
+        if (size.isEmpty()) {
+            warn.accept("Can't read the volume size from " + manifest + ", so the new manifest claims "
+                    + EARLIER_VOLUME_SIZE + ". Correct that if the deployed size is different.");
+        }
+        return size.orElse(EARLIER_VOLUME_SIZE);
+    }
+
+    private static Optional<String> findVolumeSize(byte[] manifest, String name) {
+        List<Object> documents = new ArrayList<>();
+        try {
+            new Yaml(new SafeConstructor(new LoaderOptions()))
+                    .loadAll(new ByteArrayInputStream(manifest))
+                    .forEach(documents::add);
+        } catch (YAMLException e) {
+            return Optional.empty();
+        }
+        return documents.stream()
+                // 'kubectl get -o yaml' wraps several resources in a list.
+                .flatMap(document -> Stream.concat(Stream.ofNullable(document), select(document, "items")))
+                .filter(resource -> select(resource, "kind").anyMatch("StatefulSet"::equals))
+                .filter(statefulSet -> select(statefulSet, "metadata", "name").anyMatch(name::equals))
+                .flatMap(statefulSet -> select(statefulSet, "spec", "volumeClaimTemplates"))
+                .filter(claim -> select(claim, "metadata", "name").anyMatch("data"::equals))
+                .flatMap(claim -> select(claim, "spec", "resources", "requests", "storage"))
+                .filter(size -> size instanceof String || size instanceof Number)
+                .map(Object::toString)
+                .filter(QUANTITY.asMatchPredicate())
+                .findFirst();
+    }
+
+    /** Returns the value at a path of keys in parsed YAML, or its items if it is a list. */
+    private static Stream<?> select(@Nullable Object root, String... keys) {
+        Object value = root;
+        for (String key : keys) {
+            value = value instanceof Map<?, ?> mapping ? mapping.get(key) : null;
+        }
+        return value instanceof List<?> items ? items.stream() : Stream.ofNullable(value);
     }
 
     /** Returns the files for a topology whose nodes already have the names of the pods. */

@@ -216,7 +216,10 @@ public final class TopologyExportCommand implements Callable<Integer> {
         return switch (platform) {
             case COMPOSE -> ComposeExporter.render(topology, hasReadToken);
             case K8S ->
-                KubernetesExporter.render(topology, hasReadToken, KubernetesExporter.readDeployedVolumeSize(file));
+                KubernetesExporter.render(
+                        topology,
+                        hasReadToken,
+                        KubernetesExporter.readDeployedVolumeSize(file, topology, shell::printInfo));
             case SYSTEMD -> SystemdExporter.render(topology);
         };
     }

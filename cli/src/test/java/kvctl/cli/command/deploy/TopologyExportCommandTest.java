@@ -3,6 +3,7 @@ package kvctl.cli.command.deploy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -230,9 +231,28 @@ class TopologyExportCommandTest {
         assertThat(bundle.nextSteps()).containsSequence("kubectl create namespace shop", "kubectl apply -k DIR");
         String manifest = bundle.files().get("kvctl.yaml");
         assertThat(manifest).contains("type: OnDelete", "storage: 32Gi");
-        Path topology = home.resolve("topology.yaml");
-        assertThat(KubernetesExporter.readDeployedVolumeSize(topology)).isEqualTo("10Gi");
-        Files.writeString(home.resolve("kvctl.yaml"), "# storage: 1Gi\r\n" + manifest.replace("32Gi", "'1.5Ti'"));
-        assertThat(KubernetesExporter.readDeployedVolumeSize(topology)).isEqualTo("1.5Ti");
+        List<String> warnings = new ArrayList<>();
+        assertThat(readVolumeSize(warnings)).isEqualTo("10Gi");
+
+        String otherStatefulSet =
+                manifest.replaceAll("(?m)^  name: .*", "  name: other").replace("32Gi", "2Gi");
+        String edited = manifest.replace("32Gi", "'1.5Ti'")
+                .replace("limits: { memory", "limits: { ephemeral-storage: 1Gi, memory")
+                .replace("volumeClaimTemplates:\n", """
+                        volumeClaimTemplates:
+                            - { metadata: { name: logs }, spec: { resources: { requests: { storage: 3Gi } } } }
+                        """);
+        Files.writeString(home.resolve("kvctl.yaml"), "# storage: 1Gi\r\n" + otherStatefulSet + "---\n" + edited);
+        assertThat(readVolumeSize(warnings)).isEqualTo("1.5Ti");
+        assertThat(warnings).isEmpty();
+
+        Files.writeString(home.resolve("kvctl.yaml"), manifest + "}");
+        assertThat(readVolumeSize(warnings)).isEqualTo("10Gi");
+        assertThat(warnings).hasSize(1);
+    }
+
+    private String readVolumeSize(List<String> warnings) throws IOException {
+        Topology topology = Topology.read(Path.of(LOCAL_TOPOLOGY_FILE));
+        return KubernetesExporter.readDeployedVolumeSize(home.resolve("topology.yaml"), topology, warnings::add);
     }
 }
