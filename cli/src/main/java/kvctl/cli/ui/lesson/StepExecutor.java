@@ -75,7 +75,23 @@ final class StepExecutor {
         boolean needsLogs = step.actions().stream().anyMatch(action -> action.matches(LOG_ASSERTION_REGEX))
                 && step.commands().noneMatch(command -> command.startsWith("log"));
         if (needsLogs && isShown && !view.hasVisualization() && !isStopped.getAsBoolean()) {
-            runCommand(LessonCommandLine.parse("log {group} -n 6"), true);
+            showLogsIfReadable();
+        }
+    }
+
+    /** Shows the logs to which a step's assertions refer. The lesson has not asked for them, so a failure is ignored. */
+    private void showLogsIfReadable() {
+        // A command that reaches no node discards the connection, without which the lesson cannot observe the nodes.
+        if (cluster.captureState().nodes().values().stream()
+                .allMatch(node -> node.replica(variables.groupId()) == null)) {
+            return;
+        }
+        CommandTemplate.BoundCommand log =
+                variables.bind(LessonCommandLine.parse("log {group} -n 6").command());
+        CommandResult result = cluster.runCommand(log.command(), CommandRunMode.QUIET);
+        if (result.exitCode() == 0) {
+            view.showCommand(log.displayText());
+            view.showCommandResult(result.output(), null);
         }
     }
 

@@ -53,6 +53,13 @@ final class LessonRecorder {
     /** Whether the user experiments after the first step, and then continues. */
     boolean experimentsOnce;
 
+    /** Whether the lesson runs in the web UI and not in a terminal. */
+    boolean hasVisualization = true;
+
+    /** The name of a command that always fails, or null. */
+    @Nullable
+    String failingCommand;
+
     private boolean hasExperiment;
 
     private final LessonCluster simulated;
@@ -160,6 +167,9 @@ final class LessonRecorder {
     }
 
     private int respond(Shell shell, ParsedCommand command) {
+        if (command.name().equals(failingCommand)) {
+            return ExitCode.UNREACHABLE.code();
+        }
         if (command.name().equals("slow") && command.operands().toString().matches("\\[\\d+]")) {
             // The lesson reads the factor back from the cluster.
             SimulatedLessonClusters.run(simulated, "slow " + command.operands().get(0));
@@ -195,7 +205,7 @@ final class LessonRecorder {
                 experimentsOnce = false;
                 yield choice;
             }
-            case "hasVisualization" -> true;
+            case "hasVisualization" -> hasVisualization;
             case "takeUserExperiment" -> {
                 boolean isTaken = hasExperiment;
                 hasExperiment = false;

@@ -2,6 +2,12 @@ package kvctl.cli.ui.lesson;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import kvctl.cli.core.monitor.ClusterSnapshot;
+import kvctl.cli.core.monitor.ClusterSnapshot.ObservedNode;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.ui.browser.SimulatedLessonClusters;
 import org.junit.jupiter.api.Test;
 
@@ -48,5 +54,39 @@ final class LessonRunnerTest {
                         "showRestoring [false]",
                         "onStepStarted [2, 2]",
                         "askQuestion [What happens?, [nothing, something]]");
+    }
+
+    @Test
+    void terminalShowsTheLogsAfterAnAssertionOnlyIfTheyCanBeRead() {
+        LessonRecorder recorder = new LessonRecorder(SimulatedLessonClusters.startSharded("transfer g1 n1"));
+        recorder.hasVisualization = false;
+        String lesson = "== logs: Logs\n\nText.\n! {leader} began its term with a no-op\n";
+
+        recorder.run(lesson);
+        assertThat(recorder.transcript).anyMatch(event -> event.startsWith("showCommand [log "));
+
+        recorder.transcript.clear();
+        recorder.failingCommand = "log";
+        recorder.run(lesson);
+        assertThat(recorder.transcript).noneMatch(event -> event.startsWith("showCommand"));
+    }
+
+    /** The failure of such a command would discard the connection, which the lesson needs to observe the nodes. */
+    @Test
+    void logsAreNotRequestedAfterAllNodesHaveStopped() {
+        LessonRecorder recorder = new LessonRecorder(SimulatedLessonClusters.startSharded("transfer g1 n1"));
+        recorder.hasVisualization = false;
+        recorder.clusterStateFilter = state -> {
+            if (!(state instanceof ClusterSnapshot snapshot) || !recorder.transcript.contains("runs kill <all>")) {
+                return state;
+            }
+            Map<Integer, ObservedNode> nodes = new HashMap<>(snapshot.nodes());
+            nodes.replaceAll((id, node) -> new ObservedNode(NodeState.DOWN, null, List.of()));
+            return new ClusterSnapshot(snapshot.cluster(), snapshot.map(), nodes, List.of());
+        };
+
+        recorder.run("== logs: Logs\n\nText.\n! {leader} began its term with a no-op\n$ kill all\n");
+
+        assertThat(recorder.commands).noneMatch(command -> command.name().equals("log"));
     }
 }
