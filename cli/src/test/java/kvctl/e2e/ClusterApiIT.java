@@ -109,6 +109,16 @@ final class ClusterApiIT {
     }
 
     @Test
+    void classAfterASkippedOneTakesOverItsCluster() throws Exception {
+        assertThat(run(
+                        TEST_CLASS_PATH,
+                        JUnitLauncherProgram.class,
+                        ClusterScenarios.Skipped.class.getName(),
+                        ClusterScenarios.AfterSkipped.class.getName()))
+                .endsWith("1 passed, 0 failed\n");
+    }
+
+    @Test
     void failedRepairFailsOnlyOneTest() throws Exception {
         assertThat(runScenario(ClusterScenarios.Unrepairable.class))
                 .contains("FAILED closesTheCluster(")

@@ -35,7 +35,11 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.BeforeEachCallback;
+import org.junit.jupiter.api.extension.ConditionEvaluationResult;
+import org.junit.jupiter.api.extension.ExecutionCondition;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -304,10 +308,13 @@ final class ClusterScenarios {
 
         private static final CyclicBarrier ALL_TESTS = new CyclicBarrier(4);
 
+        static final CompletableFuture<Void> FIRST_TEST = new CompletableFuture<>();
+
         private final LocalCluster clusterOfConstructor = KVCTL.cluster();
 
         @RepeatedTest(2)
         void hasTheClusterOfItsClass(LocalCluster cluster, KvClient client) throws Exception {
+            FIRST_TEST.complete(null);
             client.incr("tests", 1);
             ALL_TESTS.await(2, TimeUnit.MINUTES);
             assertThat(client.get("tests")).isEqualTo("2");
@@ -324,7 +331,47 @@ final class ClusterScenarios {
 
     static final class FirstParallel extends ParallelBase {}
 
-    static final class SecondParallel extends ParallelBase {}
+    /** Its static initializer runs while the other class is the only one that has started. */
+    static final class SecondParallel extends ParallelBase {
+        @RegisterExtension
+        static final Application APPLICATION = startApplicationAfterOtherClass();
+
+        private static Application startApplicationAfterOtherClass() {
+            FIRST_TEST.orTimeout(2, TimeUnit.MINUTES).join();
+            return new Application(KVCTL.cluster());
+        }
+    }
+
+    /** An extension that is created with a cluster, and checks that the tests get the same one. */
+    record Application(LocalCluster cluster) implements BeforeEachCallback {
+        @Override
+        public void beforeEach(ExtensionContext context) {
+            assertThat(cluster).isSameAs(ParallelBase.KVCTL.cluster());
+        }
+    }
+
+    /** Its static initializer starts a cluster, and it is skipped after the extension has seen it. */
+    static final class Skipped extends SequentialBase {
+        @RegisterExtension
+        static final ExecutionCondition SKIP = context -> ConditionEvaluationResult.disabled("a missing prerequisite");
+
+        static final LocalCluster CLUSTER = KVCTL.cluster();
+    }
+
+    static final class AfterSkipped extends SequentialBase {
+        @RegisterExtension
+        static final Application APPLICATION = new Application(KVCTL.cluster());
+    }
+
+    abstract static class SequentialBase {
+        @RegisterExtension
+        static final ClusterExtension KVCTL = ParallelBase.KVCTL;
+
+        @Test
+        void usesTheClusterThatTheSkippedClassHasLeft(LocalCluster cluster) {
+            assertThat(cluster).isSameAs(Skipped.CLUSTER);
+        }
+    }
 
     static final class InstanceField {
         @RegisterExtension

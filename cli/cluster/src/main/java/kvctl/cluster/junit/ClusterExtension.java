@@ -2,6 +2,8 @@ package kvctl.cluster.junit;
 
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,6 +12,7 @@ import kvctl.client.KvClient;
 import kvctl.cluster.Cluster;
 import kvctl.cluster.ClusterBuilder;
 import kvctl.cluster.LocalCluster;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -21,6 +24,8 @@ import org.junit.jupiter.api.extension.InvocationInterceptor;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 import org.junit.jupiter.api.extension.ReflectiveInvocationContext;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.platform.commons.support.AnnotationSupport;
 
 /**
  * A JUnit Jupiter extension that runs a {@link LocalCluster} for a test class and its {@code @Nested} classes.
@@ -59,12 +64,24 @@ public final class ClusterExtension
      * The clusters of the running top-level classes, by unique id. There are several if parallel classes inherit the
      * extension's field. The JUnit store is not used, because {@link #cluster()} has no context from which to reach it.
      */
-    private final Map<String, ClassCluster> clusters = new HashMap<>();
+    private final Map<String, Running> clusters = new HashMap<>();
 
     private final InheritableThreadLocal<String> currentClassId = new InheritableThreadLocal<>();
 
-    /** The cluster for the next class, which a static initializer may start before JUnit has named that class. */
-    private ClassCluster next;
+    /** The clusters that were requested before JUnit named their classes. */
+    private final List<Unclaimed> unclaimed = new ArrayList<>();
+
+    /** A cluster for the next test class that is {@code owner} or a subclass of it. */
+    private record Unclaimed(Class<?> owner, ClassCluster cluster) {}
+
+    private record Running(Class<?> testClass, ClassCluster cluster) {}
+
+    /** An action for the end of a class. JUnit closes only a {@code CloseableResource} before version 5.13. */
+    @SuppressWarnings("deprecation")
+    private interface Cleanup extends ExtensionContext.Store.CloseableResource, AutoCloseable {
+        @Override
+        void close();
+    }
 
     /** Creates an extension for a cluster with three nodes and one group. */
     public ClusterExtension() {
@@ -78,7 +95,6 @@ public final class ClusterExtension
      */
     public ClusterExtension(ClusterBuilder builder) {
         this.builder = Objects.requireNonNull(builder, "The builder must not be null; use Cluster.builder().");
-        this.next = new ClassCluster(builder);
     }
 
     /**
@@ -90,7 +106,7 @@ public final class ClusterExtension
      * @throws IllegalStateException if several classes are running, and none of them has created the calling thread
      */
     public LocalCluster cluster() {
-        return findCurrent().cluster();
+        return findCurrent(findInitializingTestClass()).cluster();
     }
 
     /** Starts the cluster unless it is running. Called by JUnit. */
@@ -164,25 +180,81 @@ public final class ClusterExtension
         while (topLevel.getParent().flatMap(ExtensionContext::getTestClass).isPresent()) {
             topLevel = topLevel.getParent().orElseThrow();
         }
-        currentClassId.set(topLevel.getUniqueId());
-        if (clusters.putIfAbsent(topLevel.getUniqueId(), next) == null) {
-            next = new ClassCluster(builder);
+        String id = topLevel.getUniqueId();
+        currentClassId.set(id);
+        if (!clusters.containsKey(id)) {
+            Class<?> testClass = topLevel.getRequiredTestClass();
+            clusters.put(id, new Running(testClass, claim(testClass)));
+            topLevel.getStore(ExtensionContext.Namespace.create(this)).put(id, (Cleanup) () -> releaseIfSkipped(id));
         }
-        return clusters.get(topLevel.getUniqueId());
+        return clusters.get(id).cluster();
     }
 
-    private synchronized ClassCluster findCurrent() {
-        ClassCluster current = clusters.get(currentClassId.get());
-        if (current != null) {
-            return current;
+    /** Passes on the cluster of a class that has ended without callbacks. A base class may have started and stored it. */
+    private synchronized void releaseIfSkipped(String id) {
+        Running skipped = clusters.remove(id);
+        if (skipped != null) {
+            unclaimed.add(new Unclaimed(Object.class, skipped.cluster()));
         }
-        List<ClassCluster> running =
-                clusters.values().stream().filter(ClassCluster::isInUse).toList();
+    }
+
+    /** Removes and returns the unclaimed cluster with the most specific owner that fits a class, or returns a new one. */
+    private ClassCluster claim(Class<?> testClass) {
+        Unclaimed best = null;
+        for (Unclaimed candidate : unclaimed) {
+            boolean isMoreSpecific = best == null || !candidate.owner().isAssignableFrom(best.owner());
+            if (isMoreSpecific && candidate.owner().isAssignableFrom(testClass)) {
+                best = candidate;
+            }
+        }
+        unclaimed.remove(best);
+        return best == null ? new ClassCluster(builder) : best.cluster();
+    }
+
+    /** Returns the cluster that a class will claim when JUnit starts it. */
+    private ClassCluster reserve(Class<?> owner) {
+        Unclaimed reserved = new Unclaimed(owner, claim(owner));
+        unclaimed.add(0, reserved);
+        return reserved.cluster();
+    }
+
+    /**
+     * Returns the top-level test class whose static initializer the current thread is running, or null. JUnit
+     * initializes a class before any callback, and on a thread that may last have worked for another class.
+     */
+    private static @Nullable Class<?> findInitializingTestClass() {
+        return StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE)
+                .walk(frames -> frames.filter(frame -> frame.getMethodName().equals("<clinit>"))
+                        .map(StackWalker.StackFrame::getDeclaringClass)
+                        .filter(ClusterExtension::isTopLevelTestClass)
+                        .findFirst())
+                .orElse(null);
+    }
+
+    private static boolean isTopLevelTestClass(Class<?> type) {
+        boolean isNested = type.isMemberClass() && !Modifier.isStatic(type.getModifiers());
+        return !isNested
+                && AnnotationSupport.findAnnotatedFields(type, RegisterExtension.class).stream()
+                        .anyMatch(field -> field.getType() == ClusterExtension.class);
+    }
+
+    private synchronized ClassCluster findCurrent(@Nullable Class<?> initializing) {
+        Running current = clusters.get(currentClassId.get());
+        if (current != null && (initializing == null || initializing.isAssignableFrom(current.testClass()))) {
+            return current.cluster();
+        }
+        if (initializing != null) {
+            return reserve(initializing);
+        }
+        List<ClassCluster> running = clusters.values().stream()
+                .map(Running::cluster)
+                .filter(ClassCluster::isInUse)
+                .toList();
         if (running.size() > 1) {
             throw new IllegalStateException("Several test classes are running, and this thread belongs to none of them."
                     + " Call cluster() on the test's thread, or declare a LocalCluster parameter.");
         }
-        return running.isEmpty() ? next : running.get(0);
+        return running.isEmpty() ? reserve(Object.class) : running.get(0);
     }
 
     private void closeScope(ExtensionContext context) {
@@ -190,7 +262,7 @@ public final class ClusterExtension
         current.closeScope(context);
         synchronized (this) {
             if (!current.isInUse()) {
-                clusters.values().remove(current);
+                clusters.values().removeIf(each -> each.cluster() == current);
             }
         }
     }
