@@ -70,8 +70,28 @@ final class ReleasedApiTest {
         addTypesToApiListing(Example.class, Hello.class);
 
         assertThat(listing.get(Example.class.getName())).containsAll(released.get(Example.class.getName()));
-        assertThat(listing.get(Hello.class.getName())).containsExactlyInAnyOrder("VERSION int", "is java.lang.Record");
+        assertThat(listing.get(Hello.class.getName()))
+                .filteredOn(name -> !name.startsWith("components"))
+                .containsExactlyInAnyOrder("VERSION int", "is java.lang.Record");
         assertThat(listing).containsKey(Detail.class.getName());
+    }
+
+    @Test
+    void recordThatGainsAComponentLosesAPinnedNameAlthoughItKeepsItsConstructor() {
+        addTypesToApiListing(Point.class, ExtendedPoint.class);
+
+        assertThat(listing.get(Point.class.getName())).contains("new(int, int)", "components (int y, int x)");
+        assertThat(listing.get(ExtendedPoint.class.getName()))
+                .contains("new(int, int)")
+                .doesNotContain("components (int y, int x)");
+    }
+
+    public record Point(int y, int x) {}
+
+    public record ExtendedPoint(int y, int x, @Internal int z) {
+        public ExtendedPoint(int y, int x) {
+            this(y, x, 0);
+        }
     }
 
     public interface Example {
@@ -105,6 +125,7 @@ final class ReleasedApiTest {
                     && listing.putIfAbsent(rawClass.getName(), new HashSet<>()) == null) {
                 addSupertypesAndNestedTypes(rawClass);
                 addMembers(rawClass);
+                addRecordComponents(rawClass);
             }
         }
     }
@@ -119,6 +140,16 @@ final class ReleasedApiTest {
         Stream.concat(Stream.ofNullable(type.getSuperclass()), Arrays.stream(type.getInterfaces()))
                 .filter(supertype -> supertype != Object.class && isApi(supertype))
                 .forEach(supertype -> listing.get(type.getName()).add("is " + supertype.getTypeName()));
+    }
+
+    /** Adds all components as one name, because a record pattern stops compiling if one is added or moved. */
+    private void addRecordComponents(Class<?> type) {
+        if (type.isRecord()) {
+            listing.get(type.getName())
+                    .add(Arrays.stream(type.getRecordComponents())
+                            .map(component -> component.getType().getTypeName() + " " + component.getName())
+                            .collect(Collectors.joining(", ", "components (", ")")));
+        }
     }
 
     private void addMembers(Class<?> type) {
