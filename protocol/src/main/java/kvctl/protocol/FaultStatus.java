@@ -13,6 +13,10 @@ import java.util.List;
  * @param rules the rules that this node takes part in enforcing
  */
 public record FaultStatus(String id, String description, long seed, long ageMs, long leftMs, List<Rule> rules) {
+    /** The prefix of the ids of entries that only reserve a fault id. A node neither enforces nor shows them. */
+    @Internal
+    public static final String RESERVATION_PREFIX = "kvctl-reservation.";
+
     /**
      * One rule of an active fault, with its counters on this node.
      *

@@ -1,6 +1,7 @@
 package kvctl.cluster;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -9,6 +10,8 @@ import kvctl.client.KvClient;
 import kvctl.cluster.RunningFaults.Answer;
 import kvctl.cluster.RunningFaults.Question;
 import kvctl.cluster.view.Time;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -40,8 +43,12 @@ final class ClusterFaultManager {
     }
 
     Cluster.ActiveFault inject(FaultSpec fault, long seed) {
-        InjectedFault injected = new InjectedFault(nextFaultId());
-        Set<String> unresponsive = runningFaults.tell(injected.id(), fault, FAULT_TTL_MS, seed);
+        InjectedFault injected;
+        Set<String> unresponsive;
+        try (FaultIdReservation reservation = reserveFaultId()) {
+            injected = new InjectedFault(reservation.id());
+            unresponsive = runningFaults.tell(injected.id(), fault, FAULT_TTL_MS, seed);
+        }
         int openLinks = runningFaults.prove(fault, unresponsive, time.nowNs()).open();
         if (openLinks > 0) {
             injected.heal();
@@ -51,13 +58,24 @@ final class ClusterFaultManager {
     }
 
     /**
-     * Returns a new fault id in the format that {@code kvctl} uses, with a higher number than that of any active fault.
+     * Reserves a new fault id in the format that {@code kvctl} uses, with a higher number than that of any active fault.
      */
-    private String nextFaultId() {
-        runningFaults
-                .inForce()
-                .forEach(fault -> lastFaultNumber = Math.max(lastFaultNumber, RunningFaults.number(fault.id())));
-        return "f" + ++lastFaultNumber;
+    private FaultIdReservation reserveFaultId() {
+        List<String> unresponsive = new ArrayList<>();
+        for (Answer answer : runningFaults.askAll(new Request.ListFaults())) {
+            if (answer.response() instanceof Response.FaultsReply reply) {
+                reply.faults().forEach(fault -> recordFaultId(fault.id()));
+            } else {
+                unresponsive.add(answer.node());
+            }
+        }
+        FaultIdReservation reservation = runningFaults.reserveId(lastFaultNumber + 1, unresponsive);
+        recordFaultId(reservation.id());
+        return reservation;
+    }
+
+    private void recordFaultId(String id) {
+        lastFaultNumber = Math.max(lastFaultNumber, RunningFaults.number(id));
     }
 
     private List<Answer> sendRequests(List<Question> requests) {

@@ -14,6 +14,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
+import kvctl.protocol.Internal;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -152,6 +153,16 @@ public final class RunningFaults {
                 .flatMap(answer ->
                         answer.response() instanceof Response.FaultsReply reply ? reply.faults().stream() : Stream.of())
                 .toList();
+    }
+
+    /**
+     * Reserves the first fault id from {@code minNumber} on that no other client is using.
+     *
+     * @param unresponsive the nodes that are not contacted, because they have just failed to respond
+     */
+    @Internal
+    public FaultIdReservation reserveId(int minNumber, Collection<String> unresponsive) {
+        return FaultIdReservation.acquire(map, asker, minNumber, unresponsive);
     }
 
     /**

@@ -85,7 +85,11 @@ public final class FaultRegistry {
     }
 
     private record InjectedFault(
-            Request.InjectFault request, long injectedAtMs, long expiresAtMs, List<ActiveFault> rules) {}
+            Request.InjectFault request, long injectedAtMs, long expiresAtMs, List<ActiveFault> rules) {
+        boolean isReservation() {
+            return request.id().startsWith(FaultStatus.RESERVATION_PREFIX);
+        }
+    }
 
     /**
      * An immutable view of the active faults that any thread may read. The arrays are indexed by node id and contain
@@ -336,9 +340,21 @@ public final class FaultRegistry {
     }
 
     public List<FaultStatus> listFaultStatuses() {
+        return toStatuses(faultsWithoutReservations());
+    }
+
+    List<FaultStatus> listFaultsAndReservations() {
+        return toStatuses(injected.values());
+    }
+
+    private List<InjectedFault> faultsWithoutReservations() {
+        return injected.values().stream().filter(each -> !each.isReservation()).toList();
+    }
+
+    private List<FaultStatus> toStatuses(Collection<InjectedFault> faults) {
         long nowMs = nowMs();
         List<FaultStatus> statuses = new ArrayList<>();
-        for (InjectedFault each : injected.values()) {
+        for (InjectedFault each : faults) {
             statuses.add(new FaultStatus(
                     each.request.id(),
                     each.request.description(),
@@ -355,10 +371,11 @@ public final class FaultRegistry {
     private void refreshActiveRules() {
         List<ActiveFault> rules = new ArrayList<>();
         Map<String, String> descriptions = new LinkedHashMap<>();
-        injected.forEach((id, each) -> {
+        for (InjectedFault each : faultsWithoutReservations()) {
+            String id = each.request.id();
             rules.addAll(each.rules);
             descriptions.put(id, (id + " " + each.request.description()).strip());
-        });
+        }
         active = new ActiveRules(
                 buildLinkRules(rules, true, ActiveFault.TrafficType.MESSAGES),
                 buildLinkRules(rules, false, ActiveFault.TrafficType.CLIENTS),

@@ -6,6 +6,7 @@ import java.util.regex.Pattern;
 import kvctl.node.core.NodeCore;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultKind;
+import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -57,6 +58,9 @@ public final class FaultRequestHandler {
                 return badRequest(problem);
             }
             faults.inject(inject);
+            if (inject.id().startsWith(FaultStatus.RESERVATION_PREFIX)) {
+                return new Response.FaultsReply(faults.listFaultsAndReservations());
+            }
         } else if (request instanceof Request.HealFaults heal) {
             faults.heal(heal.id());
         } else if (request instanceof Request.SendProbe probe) {

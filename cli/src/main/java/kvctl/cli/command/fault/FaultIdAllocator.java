@@ -5,8 +5,10 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.ThreadLocalRandom;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
+import kvctl.cluster.FaultIdReservation;
 import kvctl.cluster.RunningFaults;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
@@ -27,12 +29,9 @@ final class FaultIdAllocator {
 
     private FaultIdAllocator() {}
 
-    /**
-     * Allocates the id for a new fault.
-     *
-     * @param active the faults reported by the nodes that responded
-     */
-    static String allocate(Shell shell, ActiveFaults active) {
+    /** Reserves the id for a new fault. */
+    static FaultIdReservation allocate(Shell shell, LiveClusterInfo cluster) {
+        ActiveFaults active = ActiveFaults.fetch(cluster);
         int last = active.entries().stream()
                 .mapToInt(item -> RunningFaults.number(item.id()))
                 .max()
@@ -43,11 +42,11 @@ final class FaultIdAllocator {
                     ? last + ThreadLocalRandom.current().nextInt(MAX_RANDOM_ID_OFFSET)
                     : Math.max(last, readLastId(file));
         }
-        String id = "f" + (last + 1);
+        FaultIdReservation reservation = cluster.faultController().reserveId(last + 1, active.unresponsive());
         if (file != null) {
-            writeLastId(file, id);
+            writeLastId(file, reservation.id());
         }
-        return id;
+        return reservation;
     }
 
     /**

@@ -12,6 +12,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.FaultIdReservation;
 import kvctl.cluster.FaultSpec;
 import kvctl.cluster.RunningFaults;
 import kvctl.cluster.RunningFaults.Question;
@@ -53,13 +54,14 @@ final class FaultInjector {
     int inject(Function<LinkSelector, FaultSpec> faultFactory) {
         long durationMs = options.durationMs();
         FaultSpec spec = createFaultWithResolvedNodes(faultFactory);
-        String id = FaultIdAllocator.allocate(shell, ActiveFaults.fetch(resolver));
+        FaultIdReservation reservation = FaultIdAllocator.allocate(shell, resolver);
+        String id = reservation.id();
         if (!options.shouldMoveFaultOnRoleChange()) {
-            injectAndReport(id, spec, durationMs);
+            injectAndReport(reservation, spec, durationMs);
             return 0;
         }
         try {
-            injectAndReport(id, spec, durationMs);
+            injectAndReport(reservation, spec, durationMs);
         } catch (Shell.CancelledException e) {
             healIgnoringCancellation(id);
             throw e;
@@ -75,9 +77,13 @@ final class FaultInjector {
         }
     }
 
-    private void injectAndReport(String id, FaultSpec spec, long durationMs) {
+    private void injectAndReport(FaultIdReservation reservation, FaultSpec spec, long durationMs) {
+        String id = reservation.id();
         long injectedNs = shell.clock().nowNs();
-        Set<String> unresponsive = sendToNodes(id, spec, durationMs);
+        Set<String> unresponsive;
+        try (reservation) {
+            unresponsive = sendToNodes(id, spec, durationMs);
+        }
         RunningFaults.Proof probeResult = faults.prove(spec, unresponsive, injectedNs);
         boolean expired = durationMs > 0 && shell.clock().nowNs() - injectedNs >= durationMs * 1_000_000;
         if (probeResult.open() > 0 && expired) {
