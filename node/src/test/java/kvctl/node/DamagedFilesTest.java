@@ -125,6 +125,8 @@ class DamagedFilesTest {
         try (Stream<Path> all = Files.walk(data)) {
             files = all.filter(Files::isRegularFile)
                     .map(data::relativize)
+                    // One spare file represents all of them, because they are interchangeable.
+                    .filter(file -> !file.toString().matches("reserve-[1-9]"))
                     .sorted()
                     .toList();
         }

@@ -61,6 +61,7 @@ public final class MemoryDisk {
     private long failingSync = Long.MAX_VALUE;
     private int epoch;
     private LongUnaryOperator freeBytes = used -> Long.MAX_VALUE;
+    private boolean isExhausted;
 
     /** Decides when the storage's background thread makes progress. */
     public interface Scheduler {
@@ -138,6 +139,13 @@ public final class MemoryDisk {
      */
     public void setFreeBytes(long free) {
         freeBytes = used -> free;
+        isExhausted = false;
+    }
+
+    /** Takes all free space, as another program can. Writes to the tables fail until {@link #setFreeBytes} is called. */
+    public void exhaustSpace() {
+        setFreeBytes(0);
+        isExhausted = true;
     }
 
     /**
@@ -402,6 +410,9 @@ public final class MemoryDisk {
         @Override
         public void write(Consumer<WriteBatch> changes) {
             checkNotCrashed();
+            if (isExhausted) {
+                throw new IllegalStateException("No space left on device");
+            }
             countWriteAndMaybeFail();
             if (worker.hasScheduler()) {
                 unsyncedWrites.addFirst(new ArrayDeque<>());
@@ -452,6 +463,11 @@ public final class MemoryDisk {
 
         @Override
         public void disableWrites() {}
+
+        @Override
+        public boolean isSpaceExhausted() {
+            return isExhausted;
+        }
 
         @Override
         public long freeBytes() {

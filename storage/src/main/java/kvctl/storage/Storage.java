@@ -700,6 +700,11 @@ public final class Storage implements RaftStore {
         return engine.freeBytes();
     }
 
+    /** Returns whether the disk is so full that calls that flush the tables, such as {@link #removeGroup}, could fail. */
+    public boolean isSpaceExhausted() {
+        return engine.isSpaceExhausted();
+    }
+
     // ---- failure and shutdown
 
     void checkNotFailed() {

@@ -203,6 +203,8 @@ class FileDamageTest extends DiskFixture {
         try (Stream<Path> all = Files.walk(dir)) {
             return all.filter(Files::isRegularFile)
                     .map(dir::relativize)
+                    // One spare file represents all of them, because they are interchangeable.
+                    .filter(file -> !file.toString().matches("reserve-[1-9]"))
                     .sorted()
                     .toList();
         }

@@ -78,7 +78,11 @@ class FlushThrottlingTest {
                     } else if (method.getName().equals("write")) {
                         throttledByFlush.add(isThrottled);
                     }
-                    return method.getName().equals("readWaitNs") ? (Object) 0L : null;
+                    return switch (method.getName()) {
+                        case "readWaitNs" -> 0L;
+                        case "isSpaceExhausted" -> false;
+                        default -> null;
+                    };
                 });
     }
 }

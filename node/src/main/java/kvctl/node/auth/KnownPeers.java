@@ -138,7 +138,12 @@ public final class KnownPeers {
         if (!incarnations.entrySet().containsAll(replaced.entrySet())) {
             TreeMap<Integer, Long> next = new TreeMap<>(incarnations);
             next.putAll(replaced);
-            storeIncarnations(next);
+            try {
+                storeIncarnations(next);
+            } catch (UncheckedIOException e) {
+                // The shard map holds these incarnations durably, so a full disk need not stop the node (HAZARDS D12).
+                incarnations.putAll(next);
+            }
         }
     }
 

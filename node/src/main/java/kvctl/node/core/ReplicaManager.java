@@ -283,6 +283,9 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
      * @return true if a replica was deleted, so that {@link #reconcileWithShardMap} may have to start its successor
      */
     boolean deleteRemovedReplicas(ShardMap map, long nowMs) {
+        if (unlistedGroupIds.isEmpty() || storage.isSpaceExhausted()) {
+            return false; // A deletion must write to the tables before it frees any space (HAZARDS D12).
+        }
         boolean hasDeleted = false;
         for (int groupId : List.copyOf(unlistedGroupIds)) {
             RaftStatus status = raft.replicaStatus(groupId);

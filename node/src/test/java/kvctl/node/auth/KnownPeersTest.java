@@ -108,4 +108,19 @@ class KnownPeersTest {
         second.createLifetimeId(2, 66);
         assertThat(first.lifetimeId()).isPositive().isEqualTo(second.lifetimeId());
     }
+
+    @Test
+    void D12_replacementIsAcceptedAlthoughTheFileCannotBeWritten() throws IOException {
+        Path file = Files.createDirectory(directory.resolve("data")).resolve("peers");
+        KnownPeers known = KnownPeers.read(file);
+        known.verifyOrRecordIncarnation(2, -5);
+        Files.delete(file);
+        Files.delete(file.getParent());
+        Files.createFile(file.getParent());
+
+        known.updateMembership(Map.of(2, "n2"), Map.of(2, 6L), false, false);
+
+        assertThat(known.verifyOrRecordIncarnation(2, 6)).isTrue();
+        assertThat(known.verifyOrRecordIncarnation(2, -5)).isFalse();
+    }
 }

@@ -28,6 +28,9 @@ public record StorageConfig(
     /** With less free disk space than this, changes are flushed every second and the cleaner works aggressively. */
     public static final int LOW_SPACE_THRESHOLD_BYTES = 128 << 20;
 
+    /** With less free disk space than this, the storage avoids writes that need new blocks (HAZARDS D12). */
+    public static final int EXHAUSTED_SPACE_BYTES = 1 << 20;
+
     /** The part of the row cache that is never lent. */
     private static final long MIN_ROW_CACHE_BYTES = 1 << 20;
 

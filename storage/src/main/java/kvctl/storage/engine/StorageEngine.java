@@ -96,6 +96,12 @@ public interface StorageEngine extends AutoCloseable {
     /** Returns the free disk space in bytes. */
     long freeBytes();
 
+    /**
+     * Returns whether the disk is so full that even a small write could fail, which would be fatal. Unlike
+     * {@link #freeBytes}, this ignores an injected fault, under which writes still succeed.
+     */
+    boolean isSpaceExhausted();
+
     @Override
     void close();
 

@@ -360,7 +360,7 @@ public final class StateStore {
     public void flushAndWait() {
         do {
             completeFlush(true);
-            startFlush();
+            startFlushRegardlessOfSpace();
         } while (flushTask != null);
     }
 
@@ -398,8 +398,17 @@ public final class StateStore {
         }
     }
 
-    /** Starts a background flush of all committed changes, unless a flush is already running. */
+    /**
+     * Starts a background flush of all committed changes, unless a flush is already running or the disk is completely
+     * full. The changes are durable in the write-ahead log, so they can wait for free space (HAZARDS D12).
+     */
     public void startFlush() {
+        if (!engine.isSpaceExhausted()) {
+            startFlushRegardlessOfSpace();
+        }
+    }
+
+    private void startFlushRegardlessOfSpace() {
         if (flushTask != null) {
             isFlushOverdue = true;
             engine.setWritesThrottled(false);

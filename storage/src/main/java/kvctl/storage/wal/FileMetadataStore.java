@@ -14,6 +14,7 @@ import kvctl.platform.HardStateSlots;
 import kvctl.platform.OperatingSystem;
 import kvctl.platform.PlatformFiles;
 import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageException;
 import org.jspecify.annotations.Nullable;
 
@@ -22,12 +23,16 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  * <li>{@code promises} has the two hard state slots, each consisting of a u32 length, a u32 CRC32C and the content.
  * <li>{@code mark} is a memory-mapped record: a u64 position, a u32 that only format 2 uses, and the CRC32C of both.
- * <li>Each named value has its own file, which is replaced atomically.
+ * <li>Each named value has its own file, which is replaced atomically. On a full disk, the file is overwritten in
+ *     place, or replaced with one of the {@link SpareFiles} if it needs more blocks.
  * </ul>
  */
 public final class FileMetadataStore implements MetadataStore {
     public static final int SLOT_BYTES = HardStateSlots.SLOT_BYTES;
     private static final int MARK_BYTES = 16;
+
+    /** The usual unit in which file systems allocate space. */
+    private static final int BLOCK_BYTES = 4096;
 
     private final DiskFaultHook faults;
     private final Path dir;
@@ -35,6 +40,7 @@ public final class FileMetadataStore implements MetadataStore {
     private final RandomAccessFile file;
     private final ByteBuffer storedMark;
     private final RandomAccessFile markFile;
+    private final SpareFiles spareFiles;
 
     private final byte[] markBytes = new byte[MARK_BYTES];
     private final ByteBuffer markBuffer = ByteBuffer.wrap(markBytes);
@@ -62,6 +68,10 @@ public final class FileMetadataStore implements MetadataStore {
             markFile.readFully(storedMark.array());
         } else {
             storedMark = markFile.getChannel().map(FileChannel.MapMode.READ_WRITE, 0, MARK_BYTES);
+        }
+        spareFiles = new SpareFiles(dir);
+        if (!isDiskFull()) {
+            spareFiles.replenish();
         }
     }
 
@@ -108,19 +118,48 @@ public final class FileMetadataStore implements MetadataStore {
 
     @Override
     public void writeValue(String name, byte[] content) {
+        Path path = dir.resolve(name);
         Path tempPath = dir.resolve(name + ".new");
+        boolean isFull = isDiskFull();
+        boolean isInPlace = isFull
+                && countBlocks(content.length) <= countBlocks(path.toFile().length());
         try {
             faults.beforeIo("writePromises");
-            try (RandomAccessFile tempFile = PlatformFiles.open(tempPath, "rw")) {
-                tempFile.setLength(0);
-                tempFile.write(content);
-                faults.beforeIo("syncPromises");
-                PlatformFiles.sync(tempFile, tempPath);
+            if (isInPlace) {
+                overwrite(path, content);
+                return;
             }
-            PlatformFiles.rename(tempPath, dir.resolve(name));
+            if (isFull) {
+                spareFiles.moveOneTo(tempPath);
+            }
+            overwrite(tempPath, content);
+            PlatformFiles.rename(tempPath, path);
             PlatformFiles.sync(dir);
         } catch (IOException e) {
-            throw new StorageException("can't write " + tempPath + ": " + e.getMessage(), e);
+            throw new StorageException("can't write " + (isInPlace ? path : tempPath) + ": " + e.getMessage(), e);
+        }
+        if (!isFull) {
+            spareFiles.replenish();
+        }
+    }
+
+    private boolean isDiskFull() {
+        // Some file systems do not report their size.
+        long freeBytes = dir.toFile().getTotalSpace() > 0 ? dir.toFile().getUsableSpace() : Long.MAX_VALUE;
+        return faults.reportedFreeBytes(freeBytes) < StorageConfig.EXHAUSTED_SPACE_BYTES;
+    }
+
+    private static long countBlocks(long bytes) {
+        return (bytes + BLOCK_BYTES - 1) / BLOCK_BYTES;
+    }
+
+    /** Replaces a file's content durably. The file is truncated last, so that it keeps the blocks that it needs. */
+    private void overwrite(Path path, byte[] content) throws IOException {
+        try (RandomAccessFile target = PlatformFiles.open(path, "rw")) {
+            target.write(content);
+            target.setLength(content.length);
+            faults.beforeIo("syncPromises");
+            PlatformFiles.sync(target, path);
         }
     }
 

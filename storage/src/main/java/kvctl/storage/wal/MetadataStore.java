@@ -20,7 +20,10 @@ public interface MetadataStore extends AutoCloseable {
     /** Returns the value stored under the name, or null if there is none. */
     byte @Nullable [] readValue(String name);
 
-    /** Replaces a named value durably and atomically: a crash leaves either the old or the new value. */
+    /**
+     * Replaces a named value durably. A crash leaves either the old or the new value, unless the disk is full: the value
+     * may then be overwritten in place, so callers need a checksum and a second copy.
+     */
     void writeValue(String name, byte[] content);
 
     /**

@@ -237,6 +237,11 @@ public final class XodusEngine implements StorageEngine {
     }
 
     @Override
+    public boolean isSpaceExhausted() {
+        return files.isSpaceExhausted();
+    }
+
+    @Override
     public long freeBytes() {
         long freeBytes = files.freeBytes();
         if (freeBytes < XodusCleaner.LOW_SPACE_THRESHOLD_BYTES) {

@@ -21,6 +21,7 @@ import jetbrains.exodus.io.DataReader;
 import jetbrains.exodus.io.RemoveBlockType;
 import jetbrains.exodus.log.LogUtil;
 import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageException;
 import org.jspecify.annotations.Nullable;
 
@@ -108,6 +109,10 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
     @Override
     public void interceptIo(String operation, IoOperation body) throws IOException {
         faults.interceptIo(operation, body);
+    }
+
+    boolean isSpaceExhausted() {
+        return freeSpace.freeBytes() < StorageConfig.EXHAUSTED_SPACE_BYTES;
     }
 
     /** Returns the free disk space in bytes, as the fault injection hook reports it. */

@@ -6,10 +6,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.stream.Stream;
 import kvctl.storage.common.DiskFaultHook;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that the metadata files never return what was not written to them. */
@@ -62,5 +68,43 @@ final class FileMetadataStoreTest {
         assertThatThrownBy(() -> store.writeHardStateSlot(0, new byte[FileMetadataStore.SLOT_BYTES]))
                 .hasMessageContaining("has no space");
         assertThat(store.readHardStateSlot(1)).containsExactly(1);
+    }
+
+    /** A new file or a longer one would need blocks that a full disk does not have. */
+    @Test
+    @EnabledOnOs({OS.LINUX, OS.MAC})
+    void D12_valuesAreWrittenToExistingFilesWhileTheDiskIsFull() throws IOException {
+        store.writeValue("map", new byte[] {1, 1});
+        store.close();
+        store = new FileMetadataStore(dir, new DiskFaultHook() {
+            @Override
+            public void beforeIo(String operation) {}
+
+            @Override
+            public long reportedFreeBytes(long actualBytes) {
+                return 0;
+            }
+        });
+        for (int round = 0; round < 20; round++) {
+            assertWrittenWithoutNewBlocks("map", new byte[] {(byte) round});
+        }
+        assertWrittenWithoutNewBlocks("map", new byte[10_000]);
+        assertWrittenWithoutNewBlocks("data-version", new byte[] {13});
+    }
+
+    private void assertWrittenWithoutNewBlocks(String name, byte[] content) throws IOException {
+        Map<Object, Long> sizesByFileKey = new HashMap<>();
+        try (Stream<Path> files = Files.list(dir)) {
+            for (Path file : files.toList()) {
+                sizesByFileKey.put(readFileKey(file), Files.size(file));
+            }
+        }
+        store.writeValue(name, content);
+        assertThat(store.readValue(name)).isEqualTo(content);
+        assertThat(sizesByFileKey.get(readFileKey(dir.resolve(name)))).isGreaterThanOrEqualTo(content.length);
+    }
+
+    private static Object readFileKey(Path file) throws IOException {
+        return Files.readAttributes(file, BasicFileAttributes.class).fileKey();
     }
 }

@@ -100,7 +100,8 @@ final class SyncCallsTest {
                 .map(call -> call.group(1) + " " + call.group(2))
                 .toList();
         assertThat(String.join(", ", calls))
-                .isEqualTo("fsync data, fsync promises, fsync data, write promises, fsync promises, "
+                .isEqualTo("fsync data, fsync promises, fsync data, " + "write reserve, ".repeat(6)
+                        + "write promises, fsync promises, "
                         + "write value.new, fsync value.new, rename value.new, fsync data, "
                         + "write 0.new, fsync 0.new, rename 0.new, fsync data, unlink 0, fsync data");
         assertThat(Files.readString(trace))

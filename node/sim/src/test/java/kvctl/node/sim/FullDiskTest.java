@@ -99,6 +99,24 @@ class FullDiskTest {
     }
 
     @Test
+    void D12_nodeWithoutAnyFreeSpacePostponesFlushesAndTheDeletionOfItsReplica() {
+        put("0");
+        cluster.runFor(40_000);
+        cluster.server(3).disk().exhaustSpace();
+        put("1");
+        cluster.runFor(5_000);
+        Change replacement = new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 4))));
+        SimAdmin.reconfigure(cluster, replacement, 60_000);
+        cluster.runFor(30_000);
+        assertThat(get()).isEqualTo("1");
+        assertThat(cluster.server(3).storage().groupIds()).contains(1);
+
+        setFreeDiskSpace(Long.MAX_VALUE, 3);
+        cluster.await("deleted", () -> !cluster.server(3).storage().groupIds().contains(1), 60_000);
+        cluster.awaitQuiescenceAndVerify(60_000);
+    }
+
+    @Test
     void D12_deletesAreAcceptedWhileDiskSpaceIsLow() {
         put("0");
         setFreeDiskSpace(LOW_SPACE_BYTES, 1, 2, 3);
