@@ -201,7 +201,7 @@ final class NodeStatusReporter {
                 usage.bytes(),
                 usage.livePercent(),
                 usage.cleanedBytes(),
-                replicaManager.diskWatermarks().freeBytes(),
+                dependencies.storage().freeBytes(),
                 replicaManager.diskWatermarks().lowWatermarkBytes());
     }
 
