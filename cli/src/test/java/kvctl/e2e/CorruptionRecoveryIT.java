@@ -88,7 +88,7 @@ final class CorruptionRecoveryIT {
         kvctl.run("kill", "n2", "n3").assertSuccess();
         deleteRecursively(kvctl.clusterDir("demo").root().resolve("nodes/n2"));
         deleteRecursively(kvctl.clusterDir("demo").root().resolve("nodes/n3"));
-        assertThat(kvctl.run("start", "all").err()).contains("without its data");
+        assertThat(kvctl.run("start", "all").err()).contains("without their data");
         assertThat(kvctl.run("get", "city", "--timeout", "2s").code()).isEqualTo(5);
         assertThat(kvctl.run("node", "replace", "n1", "--timeout", "2s")
                         .assertExitCode(9)

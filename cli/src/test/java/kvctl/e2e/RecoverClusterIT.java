@@ -90,7 +90,7 @@ final class RecoverClusterIT {
         assertThat(fail(ExitCode.UNREACHABLE, "status")).contains("cluster recover");
         assertThat(kvctl.run("doctor").out()).contains("cluster recover");
         assertThat(fail(ExitCode.UNSAFE, "cluster recover -q"))
-                .contains("may be missing: the newest copy is from n1", "nothing was changed");
+                .contains("may be missing: the newest copy is from n1", "no data was changed");
         assertThat(RecoveryDir.unfinished(dir).root()).doesNotExist();
         runHint(fail(ExitCode.CONFIG, "cluster up --detach"));
         assertThat(run("get city")).isEqualTo("Delhi");
@@ -208,6 +208,58 @@ final class RecoverClusterIT {
                         .err())
                 .contains("has 16 shards, but the cluster has 2");
         run("put city Delhi");
+    }
+
+    @Test
+    void backupOfAnEarlierNamesakeDoesNotReplaceSurvivingShards() throws Exception {
+        startCluster("nodes: 1");
+        run("put city Agra");
+        run("put city Pune");
+        String backup = home.resolve("earlier.backup").toString();
+        kvctl.run("backup", backup).assertSuccess();
+        run("cluster down --purge --yes");
+        startCluster("nodes: 3, groups: 1");
+        run("put city Delhi");
+        assertThat(kvctl.run("cluster", "recover", "--backup", backup)
+                        .assertExitCode(ExitCode.CONFLICT.code())
+                        .err())
+                .contains("--missing");
+        kvctl.awaitCommittedEntriesApplied("demo", "n1");
+        run("kill n2 n3");
+        ClusterDir.deleteTree(dir.dataDir("n2").getParent());
+        ClusterDir.deleteTree(dir.dataDir("n3").getParent());
+        await().atMost(Duration.ofMinutes(1))
+                .untilAsserted(() -> assertThat(kvctl.run("status").err())
+                        .contains("kvctl cluster recover")
+                        .doesNotContain("kvctl start"));
+
+        kvctl.run("cluster", "recover", "--yes", "--backup", backup).assertSuccess();
+
+        assertThat(run("get city")).isEqualTo("Delhi");
+    }
+
+    @Test
+    void interruptedRecoveryOfMemoryIsFinishedUnlessTheClusterHasLostDataAgain() throws Exception {
+        startCluster("nodes: 3, groups: 1, storage: memory");
+        run("put city Delhi");
+        kvctl.awaitCommittedEntriesApplied("demo", "n1");
+        assertThat(kvctl.run("kill", "n2", "n3").assertSuccess().err()).contains("kvctl cluster recover");
+        runHint(fail(ExitCode.NO_QUORUM, "get city --timeout 2s"));
+
+        run("delete city");
+        Files.move(dir.root().resolve("recovered-1"), RecoveryDir.committed(dir).root());
+        run("kill n3");
+        run("cluster recover");
+        assertThat(run("get city")).isEqualTo("Delhi");
+
+        run("put city Agra");
+        kvctl.awaitCommittedEntriesApplied("demo", "n1");
+        Files.move(dir.root().resolve("recovered-1"), RecoveryDir.committed(dir).root());
+        run("kill n2 n3");
+        await().atMost(Duration.ofMinutes(1))
+                .until(() -> kvctl.run("status").err().contains("cluster recover"));
+        run("cluster recover --yes");
+        assertThat(run("get city")).isEqualTo("Agra");
     }
 
     @Test

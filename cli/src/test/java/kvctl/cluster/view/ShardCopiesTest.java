@@ -28,6 +28,7 @@ final class ShardCopiesTest {
             a lagging target may have served    | 1 2 9 frozen 2 *, 2 2 1 receiving 2                  | 1 | false
             a lost group may have served        | 1 2 9 frozen 2 *, 2 2 1 gone 3 *                     | 1 | false
             no group is lost                    | 1 2 9 frozen 2 *, 2 2 1 gone 0 *, 3 1 1 gone 0 *     | 1 | true
+            the served copy is corrupt          | 1 2 9 frozen 2 *, 2 2 1 unreadable 2 *, 3 1 1 gone 0 * | 1 | false
             the source of a cancelled move wins | 1 2 9 serving 2 *, 2 2 1 serving 2                   | 1 | true
             the order of groups does not matter | 2 2 9 serving 2 *, 1 2 1 serving 2                   | 1 | true
             a later migration wins              | 1 2 9 serving 1, 2 2 1 frozen 3                      | 2 | false

@@ -1,5 +1,6 @@
 package kvctl.cluster.local;
 
+import java.nio.file.Files;
 import java.util.List;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.NodeFiles;
@@ -12,6 +13,14 @@ import org.jspecify.annotations.Nullable;
 public final class LostDisks {
     private LostDisks() {}
 
+    /** Returns whether a node has run before, and its data directory or its whole directory is gone. */
+    public static boolean hasLostData(ClusterDir dir, String node) {
+        return NodeFiles.hasLostData(dir.dataDir(node))
+                || (Files.notExists(dir.nodeDir(node))
+                        && Files.exists(dir.runFile(node))
+                        && !ProgramHostDir.existsIn(dir));
+    }
+
     /**
      * Returns the error that leads to {@code cluster recover}, or null if every group seems to have a majority of its
      * disks. It judges by the groups in the topology, and the command checks the current ones.
@@ -19,7 +28,7 @@ public final class LostDisks {
     public static @Nullable UserException findLostMajority(ClusterDir dir, ExitCode code) {
         List<String> lost = dir.endpoints().nodes().stream()
                 .map(Endpoints.Node::name)
-                .filter(node -> NodeFiles.hasLostData(dir.dataDir(node)))
+                .filter(node -> hasLostData(dir, node))
                 .toList();
         if (lost.isEmpty()) {
             return null;

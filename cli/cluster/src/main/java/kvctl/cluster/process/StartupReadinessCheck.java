@@ -200,9 +200,10 @@ public record StartupReadinessCheck(Survey survey, ShardMap map, Set<String> sta
         String withoutData = memberNames(group).stream()
                 .filter(node -> running.contains(node) && !canVote(group, node))
                 .collect(Collectors.joining(", "));
+        String possessive = withoutData.contains(",") ? "their" : "its";
         return (down.isEmpty() ? "" : down + " down")
                 + (down.isEmpty() || withoutData.isEmpty() ? "" : ", ")
-                + (withoutData.isEmpty() ? "" : withoutData + " without its data");
+                + (withoutData.isEmpty() ? "" : withoutData + " without " + possessive + " data");
     }
 
     private int nodeId(String node) {

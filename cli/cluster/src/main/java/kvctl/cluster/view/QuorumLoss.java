@@ -1,5 +1,6 @@
 package kvctl.cluster.view;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.IntPredicate;
@@ -34,7 +35,16 @@ public record QuorumLoss(List<String> groups, List<String> survivors, List<Strin
      * @param isAbsent selects the unresponsive nodes that are assumed never to return
      */
     public static QuorumLoss detect(ClusterView view, @Nullable ClusterDir dir, IntPredicate isAbsent) {
-        return detect(view, dir != null, WipedNodeDetector.findWipedNodes(view, dir), isAbsent);
+        List<String> wiped = new ArrayList<>(WipedNodeDetector.findWipedNodes(view, dir));
+        boolean isInMemory = view.nodes().stream()
+                .anyMatch(node -> node.isUp() && !node.status().store().lasts());
+        if (dir != null && isInMemory && !view.map().isOfPrograms()) {
+            view.map().nodes().stream()
+                    .map(ShardMap.Node::name)
+                    .filter(node -> !dir.state(node).alive())
+                    .forEach(wiped::add);
+        }
+        return detect(view, dir != null, wiped, isAbsent);
     }
 
     /** Finds the groups that have lost their majority, given the stopped nodes whose data directories are lost. */

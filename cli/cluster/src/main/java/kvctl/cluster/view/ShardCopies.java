@@ -27,6 +27,8 @@ public final class ShardCopies {
 
     private static final List<String> COMPLETE_STATES = List.of("serving", "copying", "frozen");
 
+    private static final String UNREADABLE = "unreadable";
+
     private ShardCopies() {}
 
     /**
@@ -69,6 +71,23 @@ public final class ShardCopies {
                 .toList();
     }
 
+    /** Returns the status of a copy that exists, but must not be chosen. */
+    public static ShardStatus markUnreadable(ShardStatus shard) {
+        return new ShardStatus(
+                shard.shardId(),
+                shard.groupId(),
+                UNREADABLE,
+                shard.number(),
+                shard.peerGroupId(),
+                0,
+                0,
+                0,
+                0,
+                0,
+                0,
+                "");
+    }
+
     /** Returns the newest copy of each shard that has one, by shard id. */
     public static SortedMap<Integer, Copy> findNewest(ShardMap map, List<Replica> replicas) {
         // Logs are compared first, because an older replica may have a migration step that was never committed.
@@ -95,13 +114,17 @@ public final class ShardCopies {
             return replica.hasAllWrites();
         }
         List<Replica> current = replicas.stream().filter(Replica::hasAllWrites).toList();
-        boolean isStillReceived = current.stream()
+        List<ShardStatus> successors = current.stream()
+                .filter(each -> each.groupId() != replica.groupId())
                 .flatMap(each -> each.shards().stream())
-                .anyMatch(each -> each.shardId() == shard.shardId()
-                        && each.number() == shard.number()
-                        && each.state().equals("receiving"));
-        return isStillReceived
-                || map.dataGroups().stream()
-                        .allMatch(group -> current.stream().anyMatch(each -> each.groupId() == group.groupId()));
+                .filter(each -> each.shardId() == shard.shardId() && each.number() >= shard.number())
+                .toList();
+        if (!successors.isEmpty()) {
+            return successors.stream()
+                    .allMatch(each ->
+                            each.number() == shard.number() && each.state().equals("receiving"));
+        }
+        return map.dataGroups().stream()
+                .allMatch(group -> current.stream().anyMatch(each -> each.groupId() == group.groupId()));
     }
 }

@@ -2,7 +2,7 @@ package kvctl.cluster.view;
 
 import java.util.List;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.node.topology.NodeFiles;
+import kvctl.cluster.local.LostDisks;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +20,7 @@ public final class WipedNodeDetector {
         return view.nodes().stream()
                 .filter(node -> !node.isUp()
                         && dir != null
-                        && NodeFiles.hasLostData(dir.dataDir(node.info().name())))
+                        && LostDisks.hasLostData(dir, node.info().name()))
                 .map(node -> node.info().name())
                 .toList();
     }

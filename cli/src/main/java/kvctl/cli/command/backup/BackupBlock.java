@@ -25,9 +25,14 @@ public sealed interface BackupBlock {
      * The first block of a backup file, which holds metadata about the backup.
      *
      * @param release the kvctl release that wrote the file
+     * @param lifetimeId the id that tells the cluster from others with the same name, or 0 if it is unknown
      * @param createdMs the creation time in milliseconds since the epoch
      */
-    record FileHeader(String cluster, String release, long createdMs, int shards) implements BackupBlock {}
+    record FileHeader(String cluster, String release, long lifetimeId, long createdMs, int shards)
+            implements BackupBlock {
+        /** Precedes the lifetime id in the release's field. A field of its own would make earlier releases refuse the file. */
+        private static final String LIFETIME_SEPARATOR = " of ";
+    }
 
     /**
      * Marks the start of a shard's rows. Earlier rows of the same shard come from a failed attempt and must be ignored.
@@ -61,7 +66,7 @@ public sealed interface BackupBlock {
             out.u8(1);
             out.varint(FORMAT_VERSION);
             out.string(head.cluster());
-            out.string(head.release());
+            out.string(head.release() + FileHeader.LIFETIME_SEPARATOR + head.lifetimeId());
             out.varint(head.createdMs());
             out.varint(head.shards());
         } else if (this instanceof ShardStart shard) {
@@ -130,7 +135,10 @@ public sealed interface BackupBlock {
         if (format != FORMAT_VERSION) {
             throw new ProtocolException("its format version is " + format);
         }
-        return new FileHeader(in.string(), in.string(), in.varint(), in.varint(Limits.MAX_SHARDS));
+        String cluster = in.string();
+        String[] origin = in.string().split(FileHeader.LIFETIME_SEPARATOR, 2);
+        long lifetimeId = origin.length == 2 && origin[1].matches("\\d{1,18}") ? Long.parseLong(origin[1]) : 0;
+        return new FileHeader(cluster, origin[0], lifetimeId, in.varint(), in.varint(Limits.MAX_SHARDS));
     }
 
     private static Rows readRows(BytesReader in, boolean hasTtls) throws ProtocolException {

@@ -88,7 +88,10 @@ public final class BackupSaver {
         if (sources != null) {
             sources.describeUnappliedEntries().forEach(shell::printWarning);
         }
-        out.writeHeader(connection.fetchShardMap().clusterId(), shardCount);
+        String cluster = connection.fetchShardMap().clusterId();
+        long lifetimeId = connection.sendAndAwait(
+                client -> CompletableFuture.completedFuture(client.admin().lifetimeId()));
+        out.writeHeader(cluster, lifetimeId, shardCount);
         for (int shard = 0; shard < shardCount; shard++) {
             savedKeys += saveShardWithRetries(shard, out);
         }

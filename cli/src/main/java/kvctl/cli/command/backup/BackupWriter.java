@@ -50,8 +50,9 @@ public final class BackupWriter implements Closeable {
     }
 
     /** Writes the first block. */
-    public void writeHeader(String cluster, int shards) throws IOException {
-        write(new BackupBlock.FileHeader(cluster, BuildInfo.CURRENT.version(), System.currentTimeMillis(), shards));
+    public void writeHeader(String cluster, long lifetimeId, int shards) throws IOException {
+        write(new BackupBlock.FileHeader(
+                cluster, BuildInfo.CURRENT.version(), lifetimeId, System.currentTimeMillis(), shards));
     }
 
     public void write(BackupBlock block) throws IOException {

@@ -25,7 +25,8 @@
  * body is the block type. As in the wire protocol, numbers are varints and strings are length-prefixed.
  *
  * <table> <caption>Block types</caption>
- * <tr><td>1 file header</td><td>format version (1), cluster name, release that wrote the file, creation time (ms since
+ * <tr><td>1 file header</td><td>format version (1), cluster name, release that wrote the file (in newer files
+ * followed by {@code " of "} and the lifetime id of the cluster), creation time (ms since
  * the epoch), number of shards</td></tr>
  * <tr><td>2 shard start</td><td>shard id, shard version; supersedes all earlier rows of this shard</td></tr>
  * <tr><td>3 rows</td><td>key, value, version for keys of the current shard, up to the end of the block</td></tr>

@@ -14,12 +14,12 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.local.LostDisks;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.view.Survey;
 import kvctl.cluster.view.WipedNodeDetector;
 import kvctl.node.health.NodeCondition;
-import kvctl.node.topology.NodeFiles;
 import kvctl.protocol.NodeStatus;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -131,7 +131,7 @@ final class ClusterStatusCommand implements Callable<Integer> {
                     status == null || status.rssBytes() == 0 ? null : (Object) status.rssBytes(),
                     status == null ? null : (Object) status.dataBytes(),
                     status == null ? List.of() : survey.apart(node.name()));
-            if (status == null && NodeFiles.hasLostData(dir.dataDir(node.name()))) {
+            if (status == null && LostDisks.hasLostData(dir, node.name())) {
                 shell.printInfo(WipedNodeDetector.dataLossMessageWithHint(node.name()));
             }
         }

@@ -364,8 +364,12 @@ public final class NodeProcessCommand implements Callable<Integer> {
         IntPredicate hasData = id -> processes.stateOf(topology.node(id).name()).alive();
         if (topology.isInMemory()
                 && lost.stream().anyMatch(group -> !GroupDiagnosis.isMajority(group.group(), hasData))) {
-            shell.printInfo("Their data was in memory and is lost. To start again empty: kvctl cluster down, then "
-                    + "kvctl cluster up.");
+            boolean hasSurvivor = topology.present().stream().anyMatch(node -> hasData.test(node.id()));
+            shell.printInfo("Their data was in memory and is lost. "
+                    + (hasSurvivor
+                            ? "This recovers what the other nodes have:\n  "
+                                    + shell.settings().commandPrefix() + " cluster recover"
+                            : "To start again empty: kvctl cluster down, then kvctl cluster up."));
         }
     }
 

@@ -24,7 +24,8 @@ record FallbackBackup(Path file, BackupSummary summary) {
 
     /**
      * Appends the shards that are missing from {@code out}, and those that may be incomplete there and have a higher
-     * version here. The versions of another cluster are not comparable, so its backup supplies only missing shards.
+     * version here. The versions of another cluster, even of one with the same name, are not comparable, so
+     * its backup supplies only missing shards.
      */
     void supplyShards(Shell shell, BackupWriter out) throws IOException {
         BackupSummary saved = out.summary();
@@ -34,7 +35,9 @@ record FallbackBackup(Path file, BackupSummary summary) {
                             + saved.header().shards() + ".",
                     "leave out --backup, and add its keys afterwards with 'restore --missing'");
         }
-        boolean isSameCluster = summary.header().cluster().equals(saved.header().cluster());
+        long lifetimeId = saved.header().lifetimeId();
+        boolean isSameCluster =
+                lifetimeId != 0 && lifetimeId == summary.header().lifetimeId();
         Set<Integer> shards = new TreeSet<>(saved.missingShards());
         if (isSameCluster) {
             shards.addAll(saved.incompleteShards());
@@ -48,7 +51,9 @@ record FallbackBackup(Path file, BackupSummary summary) {
                 out.write(new BackupBlock.IncompleteShard(start.id(), source));
             }
         });
-        if (shards.isEmpty()) {
+        if (!isSameCluster && !saved.isComplete()) {
+            shell.printWarning(file + " may be from an earlier cluster, so it supplies only shards that no node has.");
+        } else if (shards.isEmpty()) {
             shell.printInfo(file + " is not used, because the nodes' copies are at least as new.");
         }
     }

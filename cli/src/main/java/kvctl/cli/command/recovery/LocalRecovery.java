@@ -12,15 +12,16 @@ import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.InitialTopologyFactory;
+import kvctl.cluster.local.LostDisks;
 import kvctl.cluster.local.RecoveryDir;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
-import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import kvctl.text.Words;
 import org.jspecify.annotations.Nullable;
 
 /** Recovers a cluster whose nodes all run on this machine. The caller must hold the cluster's lock. */
@@ -50,15 +51,22 @@ final class LocalRecovery {
         this.topology = LocalNodeProcesses.readTopology(dir);
     }
 
-    /** Finishes a recovery that was interrupted after its commit. Returns null if there is none to finish. */
+    /**
+     * Finishes a recovery that was interrupted after its commit. Returns null if there is none to finish.
+     *
+     * @param view the status of the nodes, or null if none responds
+     */
     @Nullable
-    Result resume() throws IOException {
+    Result resume(@Nullable ClusterView view) throws IOException {
         RecoveryDir committed = RecoveryDir.committed(dir);
         if (!committed.exists()) {
             return null;
         }
-        if (topology.present().stream().anyMatch(node -> NodeFiles.hasLostData(dir.dataDir(node.name())))) {
-            committed.finish(); // The recovered cluster has been in use, and has lost disks itself.
+        if (topology.isInMemory() && (view == null || !hasKeys(view))) {
+            LocalNodeProcesses.killAll(dir); // A node that starts beside the others would wait for their data.
+        } else if (hasLostDisks(view)) {
+            shell.printInfo("The cluster has lost data since an interrupted recovery, whose files stay in "
+                    + committed.finish().root() + ".");
             return null;
         }
         shell.printInfo("Finishing the interrupted recovery of '" + dir.name() + "'.");
@@ -66,6 +74,18 @@ final class LocalRecovery {
                 committed,
                 BackupSummary.verifyAndSummarize(
                         committed.backupFile(), committed.backupFile().toString()));
+    }
+
+    private static boolean hasKeys(ClusterView view) {
+        return view.nodes().stream()
+                .filter(ClusterView.Node::isUp)
+                .flatMap(node -> node.status().replicas().stream())
+                .anyMatch(replica -> replica.keys() > 0);
+    }
+
+    private boolean hasLostDisks(@Nullable ClusterView view) {
+        return topology.present().stream().anyMatch(node -> LostDisks.hasLostData(dir, node.name()))
+                || (view != null && !QuorumLoss.detect(view, dir).hasNoAffectedGroups());
     }
 
     /**
@@ -106,10 +126,7 @@ final class LocalRecovery {
                     "Cluster '" + dir.name() + "' keeps its data in memory, and no node responds.",
                     "kvctl -c " + dir.name() + " mend");
         }
-        List<String> lostGroups = QuorumLoss.detect(
-                        view, dir, id -> !dir.state(view.map().nodeName(id)).alive())
-                .groups();
-        requireLoss(lostGroups, List.of());
+        requireLoss(QuorumLoss.detect(view, dir).groups(), List.of());
         RemainingData.Saved saved = data.saveFromNodes(view, recovery.backupFile());
         saved.warnings().forEach(shell::printWarning);
         shell.printWarning("The data is in memory, so any write since the start of this command may be lost too.");
@@ -144,9 +161,11 @@ final class LocalRecovery {
         }
         try (SurvivingDisks disks = SurvivingDisks.read(shell, dir, topology)) {
             RemainingData.Saved saved = data.saveFromDisks(disks, recovery.backupFile());
-            saved.warnings().stream()
-                    .filter(warning -> !preview.warnings().contains(warning))
-                    .forEach(shell::printWarning);
+            if (!preview.warnings().containsAll(saved.warnings())) {
+                shell.printWarning("The nodes have been stopped, and their disks now give another result.");
+                saved.warnings().forEach(shell::printWarning);
+                confirm(saved.summary());
+            }
             return saved;
         }
     }
@@ -170,7 +189,7 @@ final class LocalRecovery {
                 .map(Topology.Node::name)
                 .filter(node -> !lostNodes.contains(node) && !dir.state(node).alive())
                 .toList();
-        StringBuilder hint = new StringBuilder("this repairs the cluster without losing data:");
+        StringBuilder hint = new StringBuilder("this brings it back without losing data:");
         if (lostNodes.isEmpty()) {
             hint.append(kvctl).append("mend");
         } else if (!stopped.isEmpty()) {
@@ -183,10 +202,10 @@ final class LocalRecovery {
 
     private void confirm(BackupSummary summary) {
         shell.printInfo(data.describeTotal(summary));
-        String question = "Replace cluster '" + dir.name() + "' with a new one that has these keys?";
+        String question = "Rebuild '" + dir.name() + "' with " + Words.formatLargeCount(summary.keys(), "key") + "?";
         if (!options.isConfirmed() && !ConfirmPrompt.confirm(shell, question)) {
             throw new UserException(
-                    ExitCode.UNSAFE, "Not confirmed: nothing was changed.", "--yes recovers without asking");
+                    ExitCode.UNSAFE, "Not confirmed: no data was changed.", "--yes recovers without asking");
         }
     }
 

@@ -12,6 +12,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.output.ShardRanges;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.view.ClusterView;
@@ -48,7 +49,7 @@ final class RecoverClusterCommand implements Callable<Integer> {
     @Option(
             names = "--backup",
             paramLabel = "FILE",
-            description = "A backup that supplies the shards of which the nodes have no copy, or an older one.")
+            description = "Take a shard from this backup if no node has a copy that is at least as new.")
     private @Nullable Path backup;
 
     @Option(
@@ -96,25 +97,39 @@ final class RecoverClusterCommand implements Callable<Integer> {
     private void recoverLocalCluster(ClusterDir dir, RemainingData data, LocalRecovery.Options options)
             throws IOException {
         LocalRecovery recovery = new LocalRecovery(shell, dir, data, options);
-        LocalRecovery.Result result = recovery.resume();
+        ClusterView view = fetchViewIfRunning(dir);
+        LocalRecovery.Result result = recovery.resume(view);
         if (result != null) {
             result.summary().warnings().forEach(shell::printWarning);
         } else {
-            ClusterView view = fetchViewIfRunning(dir);
             if (view != null && recovery.hasRemoteNodes(view.map())) {
                 saveDeployedCluster(view, data);
                 return;
             }
             if (view != null && view.isSettled() && !force) {
-                shell.printInfo("Cluster '" + dir.name() + "' is healthy, so there is nothing to recover.");
-                openResult().close();
+                reportHealthyCluster(dir);
                 return;
             }
             result = recovery.run(view);
         }
         shell.printInfo("Cluster '" + dir.name() + "' is running again.");
         printResult(result.summary(), result.kept().backupFile());
-        shell.printInfo("The old data stays in " + result.kept().root() + " until you delete it.");
+        shell.printInfo("The old files and the saved keys stay here until you delete them:\n"
+                + result.kept().root());
+    }
+
+    private void reportHealthyCluster(ClusterDir dir) {
+        String message = "Cluster '" + dir.name() + "' is healthy, so there is nothing to recover.";
+        if (backup != null) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    message,
+                    "this adds the keys of the backup that the cluster does not have, even deleted ones:\n  "
+                            + shell.settings().commandPrefix() + " restore " + CliText.quoteForHint(backup.toString())
+                            + " --missing");
+        }
+        shell.printInfo(message);
+        openResult().close();
     }
 
     private @Nullable ClusterView fetchViewIfRunning(ClusterDir dir) {
@@ -166,7 +181,7 @@ final class RecoverClusterCommand implements Callable<Integer> {
         steps.add("Stop all nodes. On every machine, even one that returns later, move away the data directory and"
                 + " the files origin and origin.copy if they are next to it.");
         steps.add("Start all nodes, and load the keys before you start the clients:" + kvctl + "restore " + file);
-        shell.printWarning("The cluster is unchanged. These steps replace it:");
+        shell.printWarning("The keys are saved in " + file + ". To finish the recovery:");
         for (int i = 0; i < steps.size(); i++) {
             shell.printWarning((i + 1) + ". " + steps.get(i));
         }

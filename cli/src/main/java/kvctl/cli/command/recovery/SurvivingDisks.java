@@ -43,6 +43,7 @@ final class SurvivingDisks implements AutoCloseable {
     private final List<String> warnings = new ArrayList<>();
     private final List<String> lostNodes = new ArrayList<>();
     private ShardMap map;
+    private long lifetimeId;
 
     private SurvivingDisks(Shell shell, ClusterDir dir, Topology topology) throws IOException {
         this.shell = shell;
@@ -94,6 +95,9 @@ final class SurvivingDisks implements AutoCloseable {
         } else {
             try (OfflineNode disk = open(node.id())) {
                 replicas.addAll(disk.replicas());
+                if (lifetimeId == 0 && !disk.replicas().isEmpty()) {
+                    lifetimeId = SupersededDisks.readLifetimeId(dir, node.name());
+                }
                 if (disk.shardMap().revision() > map.revision()) {
                     map = disk.shardMap();
                 }
@@ -147,7 +151,7 @@ final class SurvivingDisks implements AutoCloseable {
 
     /** Writes the header and the newest readable copy of each shard, but not the end marker. */
     void save(BackupWriter out) throws IOException {
-        out.writeHeader(topology.cluster(), topology.shards());
+        out.writeHeader(topology.cluster(), lifetimeId, topology.shards());
         Set<List<Integer>> corruptCopies = new HashSet<>();
         Set<Integer> remaining = new TreeSet<>();
         for (int shard = 0; shard < topology.shards(); shard++) {
@@ -184,7 +188,7 @@ final class SurvivingDisks implements AutoCloseable {
         }
     }
 
-    /** Returns the replicas that hold data, without the copies that are listed by node id and shard id. */
+    /** Returns the replicas that hold data. The unreadable copies are listed by node id and shard id. */
     private List<ShardCopies.Replica> findCandidates(Set<List<Integer>> excluded) {
         return replicas.stream()
                 .filter(replica -> replica.lastEntry().index() > 0)
@@ -195,8 +199,10 @@ final class SurvivingDisks implements AutoCloseable {
                         replica.lastEntry().index(),
                         new SurvivingVoters(replicas, replica.groupId()).provesComplete(replica),
                         replica.shards().stream()
-                                .filter(shard -> !excluded.contains(
-                                        List.of(replica.member().nodeId(), shard.shardId())))
+                                .map(shard -> excluded.contains(
+                                                List.of(replica.member().nodeId(), shard.shardId()))
+                                        ? ShardCopies.markUnreadable(shard)
+                                        : shard)
                                 .toList()))
                 .toList();
     }

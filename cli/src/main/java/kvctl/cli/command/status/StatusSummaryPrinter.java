@@ -92,7 +92,7 @@ final class StatusSummaryPrinter {
         QuorumLoss lost = QuorumLoss.detect(view, target.dir());
         QuorumLoss possible = QuorumLoss.detect(view, target.dir(), diagnosis::mayBeLost);
         if (!lost.hasNoAffectedGroups()) {
-            printProblem(lost.describe() + "\n" + lost.recoveryHint(commandPrefix));
+            printProblem(lost.describe() + "\n" + DoctorReport.hintToSentence(lost.recoveryHint(commandPrefix)));
         } else if (target.dir() == null && !possible.hasNoAffectedGroups()) {
             shell.printInfo(possible.describeWithRecovery(commandPrefix));
         } else if (view.nodes().stream()

@@ -12,11 +12,11 @@ import kvctl.cli.core.diagnosis.NodeContact;
 import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.LostDisks;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.view.ClusterView;
 import kvctl.node.health.NodeCondition;
 import kvctl.node.health.NodeReport;
-import kvctl.node.topology.NodeFiles;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Vitals;
@@ -70,7 +70,7 @@ public record ClusterDiagnoser(@Nullable Processes processes) {
 
         @Override
         public boolean hasLostData(String node) {
-            return NodeFiles.hasLostData(dir.dataDir(node));
+            return LostDisks.hasLostData(dir, node);
         }
 
         private Optional<NodeRun> readRun(String node) {

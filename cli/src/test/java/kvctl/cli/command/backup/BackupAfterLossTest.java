@@ -237,7 +237,7 @@ final class BackupAfterLossTest {
     @Test
     void rowsOfShardThatWasLostDuringBackupAreNotRestored() throws IOException {
         try (BackupWriter out = BackupWriter.forFile(file)) {
-            out.write(new BackupBlock.FileHeader("demo", "test", 0, 1));
+            out.write(new BackupBlock.FileHeader("demo", "test", 0, 0, 1));
             out.write(new BackupBlock.ShardStart(0, 1));
             out.write(new BackupBlock.Rows(List.of(new Response.Row(new byte[] {'k'}, new byte[] {'v'}, 1, 0))));
             out.write(new BackupBlock.MissingShard(0));

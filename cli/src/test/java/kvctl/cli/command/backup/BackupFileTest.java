@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests the backup file format: written rows are read back, and corruption at any offset is detected and located. */
 final class BackupFileTest {
     private static final List<BackupBlock> BLOCKS = List.of(
-            new BackupBlock.FileHeader("demo", "0.2.0", 1_798_000_000_000L, 2),
+            new BackupBlock.FileHeader("demo", "0.2.0", 0, 1_798_000_000_000L, 2),
             new BackupBlock.ShardStart(0, 7),
             createRowsBlock("lost", 3),
             // The backup command starts shard 0 again like this after a node has failed.
