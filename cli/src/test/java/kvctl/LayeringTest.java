@@ -61,6 +61,7 @@ final class LayeringTest {
         "kvctl.node.core..",
         "kvctl.node.migration..",
         "kvctl.node.control..",
+        "kvctl.node.flow..",
         "kvctl.node.controller..",
         "kvctl.node.placement..",
         "kvctl.node.kv.."
@@ -205,6 +206,7 @@ final class LayeringTest {
                     "kvctl.node.core..",
                     "kvctl.node.migration..",
                     "kvctl.node.control..",
+                    "kvctl.node.flow..",
                     "kvctl.node.controller..",
                     "kvctl.node.placement..",
                     "kvctl.node.kv..",

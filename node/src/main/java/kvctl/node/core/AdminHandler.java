@@ -3,6 +3,7 @@ package kvctl.node.core;
 import java.util.List;
 import java.util.function.Supplier;
 import kvctl.node.controller.Controller;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.topology.NameConflicts;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;

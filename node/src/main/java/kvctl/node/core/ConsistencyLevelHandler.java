@@ -1,5 +1,6 @@
 package kvctl.node.core;
 
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;

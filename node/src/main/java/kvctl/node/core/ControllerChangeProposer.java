@@ -2,6 +2,7 @@ package kvctl.node.core;
 
 import java.util.function.Supplier;
 import kvctl.node.controller.Controller;
+import kvctl.node.flow.PendingRequest;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.CompletionCallback;

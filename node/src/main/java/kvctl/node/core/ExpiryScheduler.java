@@ -4,7 +4,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntPredicate;
-import kvctl.node.control.BackgroundBudget;
+import kvctl.node.flow.BackgroundBudget;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardClocks;
 import kvctl.raft.CompletionCallback;

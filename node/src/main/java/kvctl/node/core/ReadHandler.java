@@ -6,6 +6,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import kvctl.node.controller.Controller;
+import kvctl.node.flow.PendingRequest;
+import kvctl.node.flow.ReadScheduler;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.LatencyEstimate;

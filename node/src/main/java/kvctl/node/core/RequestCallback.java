@@ -1,5 +1,6 @@
 package kvctl.node.core;
 
+import kvctl.node.flow.PendingRequest;
 import kvctl.protocol.Freshness;
 import kvctl.raft.CompletionCallback;
 import org.jspecify.annotations.Nullable;

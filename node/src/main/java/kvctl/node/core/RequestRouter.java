@@ -1,6 +1,7 @@
 package kvctl.node.core;
 
-import kvctl.node.control.BackgroundBudget;
+import kvctl.node.flow.BackgroundBudget;
+import kvctl.node.flow.PendingRequest;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;

@@ -3,6 +3,7 @@ package kvctl.node.core;
 import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
+import kvctl.node.flow.PendingRequest;
 import kvctl.protocol.Feature;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;

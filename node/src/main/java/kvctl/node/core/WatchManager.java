@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.memory.MemoryShare;
 import kvctl.protocol.Request;
 import kvctl.protocol.Request.PollStream;

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import kvctl.node.flow.PendingRequest;
 import kvctl.protocol.Request;
 import kvctl.protocol.WatchTarget;
 import org.jspecify.annotations.Nullable;

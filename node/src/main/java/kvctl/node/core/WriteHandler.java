@@ -2,6 +2,8 @@ package kvctl.node.core;
 
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
+import kvctl.node.flow.AdmissionController;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.command.RestoreCommand;
 import kvctl.node.kv.command.TxnCommand;

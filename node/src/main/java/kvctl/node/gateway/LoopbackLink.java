@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import kvctl.client.Transport;
-import kvctl.node.core.PendingRequest;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.node.memory.MemoryReservation;
 import kvctl.node.net.FramePools;

@@ -4,7 +4,7 @@ import io.netty.channel.EventLoop;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import kvctl.node.core.PendingRequest;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.node.loop.NodeMetrics;
 import kvctl.node.net.FramePools;

@@ -17,7 +17,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import kvctl.client.Transport;
 import kvctl.net.HostResolver;
-import kvctl.node.core.PendingRequest;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.net.FrameDecoder;
 import kvctl.node.net.FrameEncoder;
 import kvctl.node.net.NodeConnector;

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.core.NodeCore;
-import kvctl.node.core.PendingRequest;
+import kvctl.node.flow.PendingRequest;
 import kvctl.protocol.Request;
 import kvctl.raft.Message;
 import kvctl.storage.common.CodeProbe;

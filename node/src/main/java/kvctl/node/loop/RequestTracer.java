@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import kvctl.node.core.NodeCore;
-import kvctl.node.core.PendingRequest;
+import kvctl.node.flow.PendingRequest;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Way;

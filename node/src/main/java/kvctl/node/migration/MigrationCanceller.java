@@ -1,9 +1,9 @@
 package kvctl.node.migration;
 
-import kvctl.node.control.BackgroundBudget;
 import kvctl.node.control.ControlMessage.ShardCancellationReport;
 import kvctl.node.control.ControlMessageSender;
 import kvctl.node.controller.Controller;
+import kvctl.node.flow.BackgroundBudget;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.node.kv.ShardState.Status;

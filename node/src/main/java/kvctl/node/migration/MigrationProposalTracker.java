@@ -2,7 +2,7 @@ package kvctl.node.migration;
 
 import java.util.Map;
 import java.util.TreeMap;
-import kvctl.node.control.BackgroundBudget;
+import kvctl.node.flow.BackgroundBudget;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 import org.jspecify.annotations.Nullable;

@@ -10,6 +10,7 @@ import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import kvctl.node.control.ControlMessage;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.JvmMemory;
 import kvctl.node.topology.NodeFiles;

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import kvctl.node.control.ControlMessage;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.JvmMemory;
 import kvctl.node.topology.Topology;

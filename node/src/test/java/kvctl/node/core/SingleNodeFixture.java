@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.function.UnaryOperator;
 import kvctl.node.control.ControlMessage;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.memory.CoreLimits;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.JvmMemory;

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.stream.IntStream;
-import kvctl.node.core.PendingRequest;
+import kvctl.node.flow.PendingRequest;
 import kvctl.protocol.Request;
 import kvctl.protocol.Txn;
 import kvctl.raft.Message;

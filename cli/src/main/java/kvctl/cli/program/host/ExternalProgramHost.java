@@ -16,7 +16,7 @@ import java.util.function.Function;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.KnownPeers;
 import kvctl.node.auth.NodeIdentity;
-import kvctl.node.core.PendingRequest;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.loop.NodeEventLog;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Ack;

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.random.RandomGenerator;
 import kvctl.check.History;
 import kvctl.check.Operation;
-import kvctl.node.core.PendingRequest;
+import kvctl.node.flow.PendingRequest;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Freshness.Level;
 import kvctl.protocol.Request;

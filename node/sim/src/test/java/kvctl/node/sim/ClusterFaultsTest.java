@@ -9,7 +9,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
-import kvctl.node.core.PendingRequest;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;

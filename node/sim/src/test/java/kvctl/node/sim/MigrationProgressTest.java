@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
-import kvctl.node.core.PendingRequest;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.kv.ShardState.Status;
 import kvctl.node.migration.MigrationLimits;
 import kvctl.node.topology.Topology;

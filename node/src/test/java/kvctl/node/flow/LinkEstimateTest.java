@@ -1,4 +1,4 @@
-package kvctl.node.control;
+package kvctl.node.flow;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package kvctl.node.core;
+package kvctl.node.flow;
 
 import java.util.ArrayDeque;
 import java.util.LinkedHashSet;
@@ -22,8 +22,8 @@ import kvctl.storage.common.CodeProbe;
  * <p>A write that could no longer complete before its deadline is rejected with BUSY instead of being started. All
  * times are on the clock of the requests' deadlines, which unlike the replica clock also counts stalls.
  */
-final class AdmissionController {
-    static final Response OVERLOADED = new Response.Refused(
+public final class AdmissionController {
+    public static final Response OVERLOADED = new Response.Refused(
             Response.Code.BUSY, "The requests ahead of this one take longer than its time limit.", 0);
 
     private static final Response TOO_MANY_WAITING =
@@ -112,7 +112,7 @@ final class AdmissionController {
      * @param hasLogCapacity tests whether the Raft logs have capacity for a command of the given size
      * @param writeHandler proposes a write that has been admitted, given the size of the values that it reads
      */
-    AdmissionController(
+    public AdmissionController(
             CoreLimits limits,
             LongPredicate hasLogCapacity,
             Supplier<WritePressure> writePressure,
@@ -125,7 +125,7 @@ final class AdmissionController {
         this.writeHandler = writeHandler;
     }
 
-    void setNowMs(long realMs) {
+    public void setNowMs(long realMs) {
         nowMs = realMs;
     }
 
@@ -134,7 +134,7 @@ final class AdmissionController {
      *
      * @param readBytes the size of the stored values that the write reads
      */
-    void submit(PendingRequest pending, long readBytes) {
+    public void submit(PendingRequest pending, long readBytes) {
         long payloadBytes = pending.request().payloadBytes();
         boolean isCheap = payloadBytes + readBytes <= smallWriteBytes;
         if (isCheap && cheapWrites.isEmpty() && fitsLogs(pending)) {
@@ -153,7 +153,7 @@ final class AdmissionController {
     }
 
     /** Rejects the waiting writes that have run out of time, and starts those that fit. */
-    void startWaitingWrites() {
+    public void startWaitingWrites() {
         Invariant.check(!inFlight.isEmpty() || inFlightBytes == 0, "the write window holds bytes but no writes");
         hasWindowMoved = false;
         if (cheapWrites.isEmpty() && expensiveWrites.isEmpty()) {
@@ -211,7 +211,7 @@ final class AdmissionController {
     }
 
     /** Returns the time at which {@link #startWaitingWrites} should be called next. */
-    long nextDeadlineMs() {
+    public long nextDeadlineMs() {
         if (cheapWrites.isEmpty() && expensiveWrites.isEmpty()) {
             return Long.MAX_VALUE;
         }
@@ -219,7 +219,7 @@ final class AdmissionController {
     }
 
     /** Passes all waiting writes to {@code reject}. */
-    void stop(Consumer<PendingRequest> reject) {
+    public void stop(Consumer<PendingRequest> reject) {
         cheapWrites.forEach(write -> reject.accept(write.pending));
         expensiveWrites.forEach(write -> reject.accept(write.pending));
         cheapWrites.clear();

@@ -1,4 +1,4 @@
-package kvctl.node.core;
+package kvctl.node.flow;
 
 import kvctl.node.memory.MemoryReservation;
 import kvctl.protocol.Ack;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param ack the requested acknowledgement level, or null if the request does not specify one
  * @param traceId the id under which to record the request's trace, or 0 if it is not traced
  * @param deadlineMs the time at which the request times out, on the real-time clock that is passed to
- *     {@link NodeCore#handleRequest}
+ *     {@code NodeCore.handleRequest}
  * @param reservation the memory that the request holds until the sink releases it with the response
  * @param receivedNs the {@link System#nanoTime} at which the request arrived, or 0 if that was not recorded
  */

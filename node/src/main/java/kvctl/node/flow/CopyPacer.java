@@ -1,4 +1,4 @@
-package kvctl.node.control;
+package kvctl.node.flow;
 
 import java.util.ArrayDeque;
 import java.util.Map;
@@ -6,6 +6,7 @@ import java.util.TreeMap;
 import java.util.function.IntPredicate;
 import java.util.function.LongConsumer;
 import kvctl.node.control.ControlMessage.Ping;
+import kvctl.node.control.ControlMessageSender;
 
 /**
  * Fits a node's copies to its links, so that heartbeats and requests wait behind at most one short piece (HAZARDS A14).

@@ -1,4 +1,4 @@
-package kvctl.node.core;
+package kvctl.node.flow;
 
 import java.util.ArrayDeque;
 import java.util.Iterator;
@@ -15,7 +15,7 @@ import kvctl.storage.common.DiskWaitTimer;
  * safe, since it then sees a newer committed state. The reads that are ready are served oldest first, so a client that
  * does not read delays only its own.
  */
-final class ReadScheduler {
+public final class ReadScheduler {
     private final long maxIterationBytes;
     private final DiskWaitTimer iterationTimer;
 
@@ -26,19 +26,19 @@ final class ReadScheduler {
 
     private record WaitingRead(PendingRequest pending, long giveUpMs, BooleanSupplier isReady, LongSupplier serve) {}
 
-    ReadScheduler(CoreLimits limits, DiskWaitTimer iterationTimer) {
+    public ReadScheduler(CoreLimits limits, DiskWaitTimer iterationTimer) {
         this.iterationTimer = iterationTimer;
         this.maxIterationBytes = limits.iterationReadBytes();
         this.maxWaitingBytes = limits.maxWaitingReadBytes();
     }
 
     /** Returns whether a read with a large response may be served now. */
-    boolean canServe(PendingRequest pending) {
+    public boolean canServe(PendingRequest pending) {
         return !isIterationFull() && !pending.isSinkFull();
     }
 
     /** Returns whether a read with a small response may wait for the disk now. */
-    boolean canReadDisk() {
+    public boolean canReadDisk() {
         return !iterationTimer.isExpired();
     }
 
@@ -47,7 +47,7 @@ final class ReadScheduler {
     }
 
     /** Records the work of a read that was served without waiting. */
-    void onServed(long bytesRead) {
+    public void onServed(long bytesRead) {
         iterationBytes += bytesRead;
     }
 
@@ -58,7 +58,7 @@ final class ReadScheduler {
      * @param isReady returns true if the read is to be served now
      * @param serve responds to the request and returns the number of bytes that it has read
      */
-    void add(PendingRequest pending, long giveUpMs, BooleanSupplier isReady, LongSupplier serve) {
+    public void add(PendingRequest pending, long giveUpMs, BooleanSupplier isReady, LongSupplier serve) {
         if (waitingBytes + pending.bytes() > maxWaitingBytes) {
             reject(pending);
         } else {
@@ -71,7 +71,7 @@ final class ReadScheduler {
     /**
      * Starts an iteration by serving the waiting reads that can be served, and rejecting those that are out of time.
      */
-    void serveWaitingReads(long nowMs) {
+    public void serveWaitingReads(long nowMs) {
         iterationBytes = 0;
         iterationTimer.restart();
         if (waiting.isEmpty()) {
@@ -97,7 +97,7 @@ final class ReadScheduler {
     }
 
     /** Returns the time at which {@link #serveWaitingReads} should be called next. */
-    long nextDeadlineMs(long nowMs) {
+    public long nextDeadlineMs(long nowMs) {
         if (waiting.isEmpty()) {
             return Long.MAX_VALUE;
         }
@@ -105,7 +105,7 @@ final class ReadScheduler {
     }
 
     /** Passes all waiting reads to {@code reject}. */
-    void stop(Consumer<PendingRequest> reject) {
+    public void stop(Consumer<PendingRequest> reject) {
         waiting.forEach(read -> reject.accept(read.pending));
         waiting.clear();
     }
