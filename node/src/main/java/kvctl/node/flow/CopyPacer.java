@@ -4,7 +4,6 @@ import java.util.ArrayDeque;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.IntPredicate;
-import java.util.function.LongConsumer;
 import kvctl.node.control.ControlMessage.Ping;
 import kvctl.node.control.ControlMessageSender;
 
@@ -38,6 +37,11 @@ public final class CopyPacer {
     /** Pieces exceed their usual size only as far as a long round trip requires for 16 MiB per second. */
     private static final int MAX_BYTES_PER_ROUND_TRIP_MS = 16 << 10;
 
+    /** Receives the transmission time of each piece that fills the link to a peer, and so delays other messages on it. */
+    public interface FullLinkListener {
+        void onLinkFull(int nodeId, long transmissionMs);
+    }
+
     private static final class Measurement {
         final long id;
         final long bytes;
@@ -60,7 +64,7 @@ public final class CopyPacer {
 
     private final ControlMessageSender sender;
     private final IntPredicate answersPings;
-    private final LongConsumer onLinkFull;
+    private final FullLinkListener onLinkFull;
     private final Map<Integer, Link> links = new TreeMap<>();
 
     private final TurnQueue waiting = new TurnQueue();
@@ -76,10 +80,12 @@ public final class CopyPacer {
      * Creates the pacer of a node.
      *
      * @param answersPings tests whether a peer's release allows its link to be measured
-     * @param onLinkFull receives the time of each piece that fills a link, and so delays the node's other messages
      */
     public CopyPacer(
-            ControlMessageSender sender, IntPredicate answersPings, LongConsumer onLinkFull, BackgroundBudget budget) {
+            ControlMessageSender sender,
+            IntPredicate answersPings,
+            FullLinkListener onLinkFull,
+            BackgroundBudget budget) {
         this.budget = budget;
         this.sender = sender;
         this.answersPings = answersPings;
@@ -165,7 +171,7 @@ public final class CopyPacer {
             firstIdOfTurn = nextId;
             repliesOfTurn = 0;
             if (use(to).isSaturated()) {
-                onLinkFull.accept(ms);
+                onLinkFull.onLinkFull(to, ms);
             }
         }
     }

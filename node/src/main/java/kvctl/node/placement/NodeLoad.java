@@ -80,7 +80,7 @@ public final class NodeLoad {
     }
 
     /** Records that the node's own copies fill a link for the given time, so that the delay of its messages is no fault. */
-    public void markBusy(long ms) {
+    public void markBusy(int nodeId, long ms) {
         remainingBusyMs = Math.max(remainingBusyMs, 2 * (PERIOD_MS + ms));
     }
 

@@ -20,7 +20,7 @@ class CopyPacerTest {
     private final CopyPacer pacer = new CopyPacer(
             (to, message) -> pings.add((Ping) message),
             id -> id != OLD_PEER,
-            ms -> fullPieces++,
+            (id, ms) -> fullPieces++,
             new BackgroundBudget(() -> 0));
     private long nowMs;
 
