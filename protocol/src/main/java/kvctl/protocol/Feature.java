@@ -58,7 +58,9 @@ public enum Feature {
     /** The limit that the target of a migration sets on the size of chunks. */
     CHUNK_LIMITS(14, Gate.RECEIVER),
     /** Compacting a log on request. */
-    LOG_COMPACTION(14, Gate.RECEIVER);
+    LOG_COMPACTION(14, Gate.RECEIVER),
+    /** The links that a node's own traffic fills, in its latency reports. */
+    FULL_LINK_REPORTS(15, Gate.RECEIVER);
 
     /** The processes that must support a feature before it is used. */
     public enum Gate {

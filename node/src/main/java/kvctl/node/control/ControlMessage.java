@@ -230,9 +230,10 @@ public sealed interface ControlMessage {
      * Describes a node and its links in response to a {@link LatencyProbe}.
      *
      * @param syncMs the time that the node's recent syncs have taken
-     * @param isBusy whether the node's own load is high enough to delay its messages
+     * @param isBusy whether the node's own load is high enough to delay its messages to all peers
      * @param isStarved whether the node often wakes up much later than it intends to
      * @param votingGroupIds the groups in which the node can vote and store entries
+     * @param fullLinks the links that the node's own traffic has recently filled
      */
     record LatencyReport(
             long round,
@@ -240,8 +241,22 @@ public sealed interface ControlMessage {
             boolean isBusy,
             boolean isStarved,
             List<Integer> votingGroupIds,
-            List<LinkLatency> links)
-            implements OfLatency {}
+            List<LinkLatency> links,
+            List<FullLink> fullLinks)
+            implements OfLatency {
+        /** Returns the report for a node of an older release, in which one full link makes the whole node busy. */
+        public LatencyReport withoutFullLinks() {
+            return new LatencyReport(
+                    round, syncMs, isBusy || !fullLinks.isEmpty(), isStarved, votingGroupIds, links, List.of());
+        }
+    }
+
+    /**
+     * A link that is filled by the traffic of the reporting node.
+     *
+     * @param transmissionMs the time for which one piece of that traffic occupies the link
+     */
+    record FullLink(int nodeId, int transmissionMs) {}
 
     /**
      * The time that it takes to replicate an entry over a link: a round trip and the slower of the two disks.

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import kvctl.node.control.ControlMessage.DetailedPoll;
 import kvctl.node.control.ControlMessage.DetailedReport;
+import kvctl.node.control.ControlMessage.FullLink;
 import kvctl.node.control.ControlMessage.LatencyProbe;
 import kvctl.node.control.ControlMessage.LatencyReport;
 import kvctl.node.control.ControlMessage.LeadershipTransferRequest;
@@ -37,6 +38,7 @@ final class PlacementMessageCodec {
     private static final int LATENCY_PROBE = 18;
     private static final int LATENCY_REPORT = 19;
     private static final int SLOW_NODE_REPORT = 20;
+    private static final int LATENCY_REPORT_WITH_FULL_LINKS = 23;
 
     /** The MTU of Ethernet, which the probe and its headers exceed. */
     private static final int PADDING_BYTES = 1500;
@@ -74,7 +76,7 @@ final class PlacementMessageCodec {
             out.bool(probe.isSuspicious());
             out.bytes(new byte[probe.isPadded() ? PADDING_BYTES : 0]);
         } else if (message instanceof LatencyReport report) {
-            out.u8(LATENCY_REPORT);
+            out.u8(report.fullLinks().isEmpty() ? LATENCY_REPORT : LATENCY_REPORT_WITH_FULL_LINKS);
             writeLatencyReport(out, report);
         } else if (message instanceof SlowNodeReport) {
             out.u8(SLOW_NODE_REPORT);
@@ -140,6 +142,13 @@ final class PlacementMessageCodec {
             out.varint(link.lowMs());
             out.varint(link.highMs());
         }
+        if (!report.fullLinks().isEmpty()) {
+            out.varint(report.fullLinks().size());
+            for (FullLink link : report.fullLinks()) {
+                out.varint(link.nodeId());
+                out.varint(link.transmissionMs());
+            }
+        }
     }
 
     private static void writeAttempts(BytesWriter out, Map<Integer, Integer> attempts) {
@@ -172,8 +181,15 @@ final class PlacementMessageCodec {
                         readAttempts(in));
             case PING -> new Ping(in.varint(), in.u64(), in.bool());
             case LATENCY_PROBE -> new LatencyProbe(in.varint(), in.bool(), readPadding(in));
-            case LATENCY_REPORT ->
-                new LatencyReport(in.varint(), readInt(in), in.bool(), in.bool(), readIds(in), readLinkLatencies(in));
+            case LATENCY_REPORT, LATENCY_REPORT_WITH_FULL_LINKS ->
+                new LatencyReport(
+                        in.varint(),
+                        readInt(in),
+                        in.bool(),
+                        in.bool(),
+                        readIds(in),
+                        readLinkLatencies(in),
+                        kind == LATENCY_REPORT ? List.of() : readFullLinks(in));
             case SLOW_NODE_REPORT -> new SlowNodeReport();
             default -> throw new ProtocolException("unknown control message type: " + kind);
         };
@@ -226,6 +242,17 @@ final class PlacementMessageCodec {
         List<LinkLatency> links = new ArrayList<>();
         for (int remaining = in.count(3); remaining > 0; remaining--) {
             links.add(new LinkLatency(readInt(in), readInt(in), readInt(in)));
+        }
+        return links;
+    }
+
+    private static List<FullLink> readFullLinks(BytesReader in) throws ProtocolException {
+        List<FullLink> links = new ArrayList<>();
+        for (int remaining = in.count(2); remaining > 0; remaining--) {
+            links.add(new FullLink(readInt(in), readInt(in)));
+        }
+        if (links.isEmpty()) {
+            throw new ProtocolException("a latency report has an empty list of full links");
         }
         return links;
     }

@@ -143,7 +143,8 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
         return !score.hasFasterMajority()
                 && status.peers().stream()
                         .anyMatch(peer -> peer.snapshotOffset() > 0
-                                && (load.isBusy() || !score.gainedIds().contains(peer.nodeId())));
+                                && (load.isBusy(peer.nodeId())
+                                        || !score.gainedIds().contains(peer.nodeId())));
     }
 
     /** Returns the groups that this node keeps for now, although a follower seems better. */

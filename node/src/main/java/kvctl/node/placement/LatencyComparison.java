@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import kvctl.node.control.ControlMessage.FullLink;
 import kvctl.node.control.ControlMessage.LatencyReport;
 import kvctl.node.control.ControlMessage.LinkLatency;
 import kvctl.protocol.SlowNode;
@@ -22,8 +23,11 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer
 
     static final int MIN_SLOW_MS = 50;
 
-    /** The floor for a busy node. Its own work makes it slow, and a successor would inherit that work. */
+    /** The floor for a busy node or link. The node's own work makes it slow, and a successor would inherit that work. */
     private static final int MIN_SLOW_BUSY_MS = 1_000;
+
+    /** The number of pieces per full link that a message to another peer may have to wait for. */
+    private static final int MAX_QUEUED_PIECES = 2;
 
     private static final int MIN_SLOWDOWN = 4;
 
@@ -71,14 +75,24 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer
         return observerId == nodeId ? 0 : link == null ? Integer.MAX_VALUE : link.highMs();
     }
 
-    private boolean isBusy(int nodeId) {
-        return reports.containsKey(nodeId) && reports.get(nodeId).isBusy();
+    /** Returns the latency from which a link counts as slow, given the load that one of its ends has reported. */
+    private int floorMs(int nodeId, int peerId) {
+        LatencyReport report = reports.get(nodeId);
+        if (report == null) {
+            return MIN_SLOW_MS;
+        }
+        if (report.isBusy() || report.fullLinks().stream().anyMatch(link -> link.nodeId() == peerId)) {
+            return MIN_SLOW_BUSY_MS;
+        }
+        // The links may share one uplink, on which a message waits for the pieces that are sent to other peers.
+        long transmissionMs =
+                report.fullLinks().stream().mapToLong(FullLink::transmissionMs).sum();
+        return (int) Math.min(MIN_SLOW_BUSY_MS, MIN_SLOW_MS + MAX_QUEUED_PIECES * transmissionMs);
     }
 
     /** Returns whether an observer's link to a node is known to be much slower than its link to an alternative. */
     boolean isSlowerFor(int observerId, int nodeId, int alternativeId) {
-
-        int floorMs = isBusy(observerId) || isBusy(nodeId) ? MIN_SLOW_BUSY_MS : MIN_SLOW_MS;
+        int floorMs = Math.max(floorMs(observerId, nodeId), floorMs(nodeId, observerId));
         return isMuchSlower(lowMs(observerId, nodeId), highMs(observerId, alternativeId), floorMs);
     }
 

@@ -11,6 +11,7 @@ import kvctl.node.control.ControlMessage.LatencyProbe;
 import kvctl.node.control.ControlMessage.LatencyReport;
 import kvctl.node.control.ControlMessage.LinkLatency;
 import kvctl.node.control.ControlMessageSender;
+import kvctl.protocol.Feature;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -193,14 +194,23 @@ public final class LatencyMonitor {
     }
 
     private LatencyReport createReport(long probeRound) {
-        return new LatencyReport(probeRound, load.syncMs(), load.isBusy(), load.isStarved(), votingGroupIds, links);
+        return new LatencyReport(
+                probeRound,
+                load.syncMs(),
+                load.isLoopBusy(),
+                load.isStarved(),
+                votingGroupIds,
+                links,
+                load.fullLinks());
     }
 
     public void onProbe(int from, LatencyProbe probe, long nowMs) {
         if (probe.isSuspicious()) {
             requestedUntilMs = nowMs + MAX_SILENT_ROUNDS * roundMs;
         }
-        sender.send(from, createReport(probe.round()));
+        LatencyReport report = createReport(probe.round());
+        boolean isOutdated = sender.isOutdated(from, Feature.FULL_LINK_REPORTS.version(), false);
+        sender.send(from, isOutdated ? report.withoutFullLinks() : report);
     }
 
     public void onReport(int from, LatencyReport report, long nowMs) {

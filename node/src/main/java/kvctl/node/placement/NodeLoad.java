@@ -1,6 +1,10 @@
 package kvctl.node.placement;
 
 import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import kvctl.node.control.ControlMessage.FullLink;
 
 /**
  * A node's measurements of itself, which explain why it responds slowly: its disk, its own work, or CPU starvation.
@@ -19,6 +23,14 @@ public final class NodeLoad {
 
     private static final int MIN_STARVED_PERCENT = 20;
 
+    private static final class BusyLink {
+        long remainingMs;
+
+        /** The longest recent transmission time. It decays slowly, because the latencies that it explains are older. */
+        long transmissionMs;
+    }
+
+    private final Map<Integer, BusyLink> busyLinks = new TreeMap<>();
     private final ArrayDeque<Integer> syncTimesMs = new ArrayDeque<>();
     private long lastSyncMs = Long.MIN_VALUE / 2;
     private boolean isSyncRequested;
@@ -73,19 +85,47 @@ public final class NodeLoad {
             boolean wasBusy = 100 * workMs >= MIN_BUSY_PERCENT * periodMs;
             remainingBusyMs = wasBusy ? BUSY_HOLD_MS : Math.max(0, remainingBusyMs - periodMs);
             isStarved = 100 * lateMs >= MIN_STARVED_PERCENT * periodMs;
+            ageBusyLinks();
             periodMs = 0;
             workMs = 0;
             lateMs = 0;
         }
     }
 
-    /** Records that the node's own copies fill a link for the given time, so that the delay of its messages is no fault. */
-    public void markBusy(int nodeId, long ms) {
-        remainingBusyMs = Math.max(remainingBusyMs, 2 * (PERIOD_MS + ms));
+    private void ageBusyLinks() {
+        for (BusyLink link : busyLinks.values()) {
+            link.remainingMs -= periodMs;
+            link.transmissionMs -= link.transmissionMs / 4;
+        }
+        busyLinks.values().removeIf(link -> link.remainingMs <= 0);
     }
 
+    /** Records that the node's own traffic fills the link to a peer for the given time, so that this delay is no fault. */
+    public void markBusy(int nodeId, long ms) {
+        BusyLink link = busyLinks.computeIfAbsent(nodeId, id -> new BusyLink());
+        link.remainingMs = Math.max(link.remainingMs, 2 * (PERIOD_MS + ms));
+        link.transmissionMs = Math.max(link.transmissionMs, ms);
+    }
+
+    /** Returns whether the event loop or any link is busy. */
     public boolean isBusy() {
+        return isLoopBusy() || !busyLinks.isEmpty();
+    }
+
+    /** Returns whether the event loop or the link to a peer is busy. */
+    public boolean isBusy(int nodeId) {
+        return isLoopBusy() || busyLinks.containsKey(nodeId);
+    }
+
+    boolean isLoopBusy() {
         return remainingBusyMs > 0;
+    }
+
+    List<FullLink> fullLinks() {
+        return busyLinks.entrySet().stream()
+                .map(link ->
+                        new FullLink(link.getKey(), (int) Math.min(Integer.MAX_VALUE, link.getValue().transmissionMs)))
+                .toList();
     }
 
     boolean isStarved() {

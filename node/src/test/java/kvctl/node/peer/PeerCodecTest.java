@@ -100,7 +100,10 @@ class PeerCodecTest {
                         true,
                         false,
                         List.of(0, 2),
-                        List.of(new ControlMessage.LinkLatency(2, 5, 80), ControlMessage.LinkLatency.ofSilentNode(3))),
+                        List.of(new ControlMessage.LinkLatency(2, 5, 80), ControlMessage.LinkLatency.ofSilentNode(3)),
+                        List.of()),
+                new ControlMessage.LatencyReport(
+                        9, 3, false, false, List.of(1), List.of(), List.of(new ControlMessage.FullLink(4, 40))),
                 new ControlMessage.SlowNodeReport(),
                 new ControlMessage.ShardChunkLimit(3, Integer.MAX_VALUE, 60),
                 new ControlMessage.Relayed(1, 3, new ControlMessage.LeadershipTransferRequest(2, 7, 1)),

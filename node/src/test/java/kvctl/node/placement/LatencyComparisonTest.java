@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import kvctl.node.control.ControlMessage.FullLink;
 import kvctl.node.control.ControlMessage.LatencyReport;
 import kvctl.node.control.ControlMessage.LinkLatency;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -25,7 +27,28 @@ final class LatencyComparisonTest {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource({"1, 40, 1000", "4, 40, 130", "4, 5000, 1000"})
+    void M18_fullLinkExcusesAnotherLinkOnlyByItsTransmissionTime(int fullLinkId, int transmissionMs, int thresholdMs) {
+        for (int ms : List.of(thresholdMs - 1, thresholdMs)) {
+            List<LinkLatency> links = List.of(new LinkLatency(2, ms, ms), new LinkLatency(3, 1, 1));
+            LatencyComparison comparison = new LatencyComparison(
+                    Map.of(1, report(false, links), 2, reportFullLink(fullLinkId, transmissionMs)), Set.of());
+            assertThat(comparison.isSlowerFor(1, 2, 3)).isEqualTo(ms == thresholdMs);
+        }
+    }
+
+    @Test
+    void olderReleaseSeesAFullLinkAsABusyNode() {
+        assertThat(reportFullLink(4, 40).withoutFullLinks()).isEqualTo(report(true, List.of()));
+    }
+
+    private static LatencyReport reportFullLink(int nodeId, int transmissionMs) {
+        return new LatencyReport(
+                1, 1, false, false, List.of(1), List.of(), List.of(new FullLink(nodeId, transmissionMs)));
+    }
+
     private static LatencyReport report(boolean isBusy, List<LinkLatency> links) {
-        return new LatencyReport(1, 1, isBusy, false, List.of(1), links);
+        return new LatencyReport(1, 1, isBusy, false, List.of(1), links, List.of());
     }
 }

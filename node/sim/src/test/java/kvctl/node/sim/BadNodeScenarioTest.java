@@ -367,8 +367,8 @@ public class BadNodeScenarioTest {
         }
     }
 
-    @Test
-    void M18_brokenLinkToOneFollowerRestartsNoSnapshot() {
+    /** Starts to send a snapshot from n1 to the learner n4, which takes more than 20 seconds. */
+    private void startCopyOverNarrowUplink() {
         start("nodes: 4\ngroups: {g1: [n1, n2, n3]}\nnode: {snapshot: {entries: 20}}");
         pin(1, 1);
         IntStream.range(0, 1_500)
@@ -376,6 +376,19 @@ public class BadNodeScenarioTest {
         cluster.server(1).uplink().setRate(125_000);
         SimAdmin.reconfigure(
                 cluster, new Change.Place(List.of(new Change.Placed("g1", cluster.nodeIds()))), PROMISED_MS);
+    }
+
+    @Test
+    void M17_copyToALearnerDoesNotExcuseSlowLinksToTheVoters() {
+        startCopyOverNarrowUplink();
+        cluster.runFor(4_000);
+        inject("delay n1-* 250ms");
+        cluster.await("a takeover", () -> cluster.leaderId(1) > 1, PROMISED_MS);
+    }
+
+    @Test
+    void M18_brokenLinkToOneFollowerRestartsNoSnapshot() {
+        startCopyOverNarrowUplink();
         inject("cut n1-n2");
         cluster.runFor(PROMISED_MS);
         assertThat(cluster.leaderId(1)).isEqualTo(1);
