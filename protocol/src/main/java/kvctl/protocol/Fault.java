@@ -17,7 +17,7 @@ public sealed interface Fault {
     /** The maximum message delay and the maximum clock jump, in milliseconds. */
     int MS_MAX = 3_600_000;
 
-    /** The maximum delay that can be added to each disk sync, in milliseconds. */
+    /** The maximum delay that can be added to each disk sync or read, in milliseconds. */
     int SYNC_MS_MAX = 60_000;
 
     /** A probability of 100%. Fault probabilities are expressed in hundredths of a percent. */
@@ -166,6 +166,21 @@ public sealed interface Fault {
         public SlowDisk {
             FaultRuleFormat.checkNodeId(node);
             FaultRuleFormat.checkRange("A sync delay in ms", syncMs, 1, SYNC_MS_MAX);
+        }
+    }
+
+    /** Simulates a slow disk by adding {@code readMs} milliseconds to each read of a table file. */
+    @Internal
+    record SlowReads(int node, int readMs) implements OfNode {
+        /**
+         * Creates a rule that delays disk reads.
+         *
+         * @throws IllegalArgumentException if the node id is not positive, or {@code readMs} is not 1 to {@link
+         *     Fault#SYNC_MS_MAX}
+         */
+        public SlowReads {
+            FaultRuleFormat.checkNodeId(node);
+            FaultRuleFormat.checkRange("A read delay in ms", readMs, 1, SYNC_MS_MAX);
         }
     }
 

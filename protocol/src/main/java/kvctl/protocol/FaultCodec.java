@@ -17,6 +17,7 @@ final class FaultCodec {
     private static final int CLOCK_JUMP = 10;
     private static final int CLOCK_RATE = 11;
     private static final int THROTTLE = 12;
+    private static final int SLOW_READS = 13;
 
     private FaultCodec() {}
 
@@ -104,6 +105,8 @@ final class FaultCodec {
             writeKindAndFields(out, THROTTLE, throttle.from(), throttle.to(), throttle.bytesPerS());
         } else if (fault instanceof Fault.SlowDisk slow) {
             writeKindAndFields(out, SLOW_DISK, slow.node(), slow.syncMs());
+        } else if (fault instanceof Fault.SlowReads slow) {
+            writeKindAndFields(out, SLOW_READS, slow.node(), slow.readMs());
         } else if (fault instanceof Fault.FullDisk full) {
             writeKindAndFields(out, FULL_DISK, full.node());
         } else if (fault instanceof Fault.FailingDisk failing) {
@@ -137,6 +140,7 @@ final class FaultCodec {
                 case CLOG -> new Fault.Clog(in.varintAsInt(), in.varintAsInt());
                 case THROTTLE -> new Fault.Throttle(in.varintAsInt(), in.varintAsInt(), in.varintAsInt());
                 case SLOW_DISK -> new Fault.SlowDisk(in.varintAsInt(), in.varintAsInt());
+                case SLOW_READS -> new Fault.SlowReads(in.varintAsInt(), in.varintAsInt());
                 case FULL_DISK -> new Fault.FullDisk(in.varintAsInt());
                 case FAILING_DISK -> new Fault.FailingDisk(in.varintAsInt());
                 case CLOCK_JUMP -> new Fault.ClockJump(in.varintAsInt(), in.varint(2 * Fault.MS_MAX) - Fault.MS_MAX);

@@ -34,6 +34,7 @@ public enum FaultEffect {
                 slowsIf(((Fault.Delay) rule).delayMs() + ((Fault.Delay) rule).jitterMs() <= MAX_HARMLESS_DELAY_MS);
             case REORDER -> slowsIf(((Fault.Reorder) rule).withinMs() <= MAX_HARMLESS_DELAY_MS);
             case SLOW_DISK -> slowsIf(((Fault.SlowDisk) rule).syncMs() <= MAX_HARMLESS_DELAY_MS);
+            case SLOW_READS -> slowsIf(((Fault.SlowReads) rule).readMs() <= MAX_HARMLESS_DELAY_MS);
             case THROTTLE -> slowsIf(((Fault.Throttle) rule).bytesPerS() >= MIN_HARMLESS_BYTES_PER_S);
             case CLOCK_JUMP -> slowsIf(((Fault.ClockJump) rule).offsetMs() >= 0);
             case CLOCK_RATE -> {

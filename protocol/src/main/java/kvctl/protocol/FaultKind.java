@@ -13,7 +13,8 @@ public enum FaultKind {
     FULL_DISK(Fault.FullDisk.class, Hello.OLDEST_VERSION),
     FAILING_DISK(Fault.FailingDisk.class, Hello.OLDEST_VERSION),
     CLOCK_JUMP(Fault.ClockJump.class, Hello.OLDEST_VERSION),
-    CLOCK_RATE(Fault.ClockRate.class, Hello.OLDEST_VERSION);
+    CLOCK_RATE(Fault.ClockRate.class, Hello.OLDEST_VERSION),
+    SLOW_READS(Fault.SlowReads.class, Feature.SLOW_READ_FAULTS.version());
 
     private static final FaultKind[] VALUES = values();
 

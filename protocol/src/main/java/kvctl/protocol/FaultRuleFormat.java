@@ -49,6 +49,7 @@ final class FaultRuleFormat {
         if (tokens[0].equals("disk")) {
             return switch (tokens.length == 4 ? tokens[2] + " .." : rest) {
                 case "slow .." -> new Fault.SlowDisk(node, parseDurationMs(tokens[3]));
+                case "slow-reads .." -> new Fault.SlowReads(node, parseDurationMs(tokens[3]));
                 case "full" -> new Fault.FullDisk(node);
                 case "error" -> new Fault.FailingDisk(node);
                 default -> throw invalidFaultError(text);
@@ -69,6 +70,8 @@ final class FaultRuleFormat {
                 : names.apply(((Fault.OfNode) fault).node());
         return switch (FaultKind.of(fault)) {
             case SLOW_DISK -> "disk " + target + " slow " + DurationFormat.format(((Fault.SlowDisk) fault).syncMs());
+            case SLOW_READS ->
+                "disk " + target + " slow-reads " + DurationFormat.format(((Fault.SlowReads) fault).readMs());
             case FULL_DISK -> "disk " + target + " full";
             case FAILING_DISK -> "disk " + target + " error";
             case CLOCK_JUMP -> {

@@ -60,7 +60,9 @@ public enum Feature {
     /** Compacting a log on request. */
     LOG_COMPACTION(14, Gate.RECEIVER),
     /** The links that a node's own traffic fills, in its latency reports. */
-    FULL_LINK_REPORTS(15, Gate.RECEIVER);
+    FULL_LINK_REPORTS(15, Gate.RECEIVER),
+    /** The fault that delays the reads of tables. */
+    SLOW_READ_FAULTS(15, Gate.RECEIVER);
 
     /** The processes that must support a feature before it is used. */
     public enum Gate {

@@ -278,6 +278,7 @@ final class SampleFrames {
                 new Fault.Clog(from, to),
                 new Fault.Throttle(from, to, ms),
                 new Fault.SlowDisk(from, 1 + random.nextInt(Fault.SYNC_MS_MAX)),
+                new Fault.SlowReads(from, 1 + ms % Fault.SYNC_MS_MAX),
                 new Fault.FullDisk(from),
                 new Fault.FailingDisk(from),
                 new Fault.ClockJump(from, random.nextBoolean() ? ms : -ms),

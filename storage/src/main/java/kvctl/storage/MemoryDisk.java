@@ -17,10 +17,11 @@ import kvctl.storage.common.CodeProbe;
 import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.common.DiskUsage;
 import kvctl.storage.common.Prefetch;
+import kvctl.storage.common.ReadTimer;
 import kvctl.storage.common.RowCursor;
 import kvctl.storage.engine.EntryCursor;
 import kvctl.storage.engine.MemoryTablesView;
-import kvctl.storage.engine.SimulatedPrefetch;
+import kvctl.storage.engine.SimulatedReads;
 import kvctl.storage.engine.StorageEngine;
 import kvctl.storage.engine.Tombstone;
 import kvctl.storage.wal.MemoryWalSegments;
@@ -57,6 +58,7 @@ public final class MemoryDisk {
     private long scannedRows;
     private long readLatencyNs;
     private long readWaitNs;
+    private SimulatedReads.Device readDevice = SimulatedReads.Device.INSTANT;
     private long failingWrite = Long.MAX_VALUE;
     private long failingSync = Long.MAX_VALUE;
     private int epoch;
@@ -154,6 +156,11 @@ public final class MemoryDisk {
      */
     public void setReadLatencyNs(long latencyNs) {
         readLatencyNs = latencyNs;
+    }
+
+    /** Sets the device that delays the prefetches of each storage that is opened later. */
+    public void setReadDevice(SimulatedReads.Device device) {
+        readDevice = device;
     }
 
     /** Returns the total time that the disk has reported for reading rows. */
@@ -318,6 +325,7 @@ public final class MemoryDisk {
 
     private final class MemoryEngine implements StorageEngine, StorageEngine.WriteBatch {
         private final int createdEpoch;
+        private final SimulatedReads reads = new SimulatedReads(readDevice);
 
         MemoryEngine(int createdEpoch) {
             this.createdEpoch = createdEpoch;
@@ -375,17 +383,27 @@ public final class MemoryDisk {
 
         @Override
         public boolean isDiskSlow() {
-            return readLatencyNs > 0;
+            return readLatencyNs > 0 || reads.isDelayed();
+        }
+
+        @Override
+        public ReadTimer readTimer() {
+            return reads.timer();
+        }
+
+        @Override
+        public void startProbeRead() {
+            reads.startProbeRead();
         }
 
         @Override
         public Prefetch prefetch(String table, byte[] key) {
-            return new SimulatedPrefetch();
+            return reads.prefetch();
         }
 
         @Override
         public Prefetch prefetch(String table, byte[] from, Prefetch.Range range) {
-            return new SimulatedPrefetch();
+            return reads.prefetch();
         }
 
         @Override
@@ -402,7 +420,8 @@ public final class MemoryDisk {
         @Override
         public ReadView openView(String prefix) {
             checkNotCrashed();
-            MemoryTablesView view = new MemoryTablesView(tables, prefix, views, MemoryDisk.this::countRead);
+            MemoryTablesView view =
+                    new MemoryTablesView(tables, prefix, views, MemoryDisk.this::countRead, reads::prefetch);
             views.add(view);
             return view;
         }

@@ -25,6 +25,7 @@ import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.common.DiskUsage;
 import kvctl.storage.common.DiskWaitTimer;
 import kvctl.storage.common.Prefetch;
+import kvctl.storage.common.ReadTimer;
 import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageException;
 import kvctl.storage.common.StorageIdentity;
@@ -396,6 +397,16 @@ public final class Storage implements RaftStore {
     /** Returns whether reads are slow enough to be prefetched. Otherwise no request for a {@link Prefetch} has an effect. */
     public boolean isDiskSlow() {
         return engine.isDiskSlow();
+    }
+
+    /** Returns the measurements of the table reads on all threads. */
+    public ReadTimer readTimer() {
+        return engine.readTimer();
+    }
+
+    /** Starts to read one page of the tables on another thread, so that an idle disk is measured too. */
+    public void startProbeRead() {
+        engine.startProbeRead();
     }
 
     /** Sets the task that any thread runs after it has completed a {@link Prefetch}. */

@@ -8,7 +8,7 @@ import kvctl.protocol.Fault;
 import kvctl.storage.common.DiskFaultHook;
 
 /**
- * Injects faults into a node's disk operations. With a slow-disk fault, the writing thread blocks here as it would on a
+ * Injects faults into a node's disk operations. With a slow-disk fault, the calling thread blocks here as it would on a
  * slow disk, but no longer than the fault is active. An interrupt does not shorten the wait, and the interrupt status
  * is preserved (HAZARDS D3). This class is thread-safe.
  */
@@ -36,6 +36,16 @@ final class DiskFaultInjector implements DiskFaultHook {
         }
     }
 
+    @Override
+    public void beforeRead() {
+        for (ActiveFault rule : rules) {
+            if (rule.fault() instanceof Fault.SlowReads slow) {
+                rule.recordHit();
+                sleepWhileActive(rule, slow.readMs());
+            }
+        }
+    }
+
     /**
      * Simulates a full disk by reporting no free space while that fault is active. The few writes that a node cannot
      * avoid still use its reserved space (HAZARDS D12).
@@ -55,6 +65,13 @@ final class DiskFaultInjector implements DiskFaultHook {
     long syncDelayMs() {
         return rules.stream()
                 .mapToLong(rule -> rule.fault() instanceof Fault.SlowDisk slow ? slow.syncMs() : 0)
+                .sum();
+    }
+
+    /** Returns how long {@link #beforeRead} would delay a read. */
+    long readDelayMs() {
+        return rules.stream()
+                .mapToLong(rule -> rule.fault() instanceof Fault.SlowReads slow ? slow.readMs() : 0)
                 .sum();
     }
 

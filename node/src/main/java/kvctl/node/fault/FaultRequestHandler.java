@@ -137,7 +137,8 @@ public final class FaultRequestHandler {
     private static boolean isMessageLevelFault(Fault fault) {
         return switch (FaultKind.of(fault)) {
             case DROP, DUPLICATE, REORDER -> true;
-            case CUT, DELAY, CLOG, THROTTLE, SLOW_DISK, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE -> false;
+            case CUT, DELAY, CLOG, THROTTLE, SLOW_DISK, SLOW_READS, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE ->
+                false;
         };
     }
 

@@ -44,7 +44,16 @@ public final class LinkFaultRules {
     private static boolean isDelayingFault(Fault fault) {
         return switch (FaultKind.of(fault)) {
             case CLOG, DELAY, REORDER -> true;
-            case CUT, DROP, DUPLICATE, THROTTLE, SLOW_DISK, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE -> false;
+            case CUT,
+                    DROP,
+                    DUPLICATE,
+                    THROTTLE,
+                    SLOW_DISK,
+                    SLOW_READS,
+                    FULL_DISK,
+                    FAILING_DISK,
+                    CLOCK_JUMP,
+                    CLOCK_RATE -> false;
         };
     }
 

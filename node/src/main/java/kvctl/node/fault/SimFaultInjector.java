@@ -146,6 +146,11 @@ public final class SimFaultInjector {
         return faults.diskFaultInjector().syncDelayMs();
     }
 
+    /** Returns the extra time that faults add to each read of the tables. */
+    public long readDelayMs() {
+        return faults.diskFaultInjector().readDelayMs();
+    }
+
     public boolean shouldFailSyncs() {
         return faults.diskFaultInjector().hasFailingDiskFault();
     }

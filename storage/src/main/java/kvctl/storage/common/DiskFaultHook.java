@@ -21,6 +21,9 @@ public interface DiskFaultHook {
      */
     void beforeIo(String operation) throws IOException;
 
+    /** Runs before each read of a table file. An implementation may block to delay the read. */
+    default void beforeRead() {}
+
     /** The code that performs an I/O operation, which {@link #interceptIo} may run or skip. */
     @FunctionalInterface
     interface IoOperation {

@@ -9,6 +9,9 @@ public interface Prefetch {
     /** The result of a request for rows that can be read at once. */
     Prefetch NONE = () -> true;
 
+    /** The number of threads that prefetch, each of which has one read in flight. */
+    int MAX_CONCURRENT_READS = 16;
+
     boolean isDone();
 
     /**

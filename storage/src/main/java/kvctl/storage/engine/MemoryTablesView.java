@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.RowCursor;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,7 @@ public final class MemoryTablesView implements StorageEngine.ReadView {
     private final Collection<MemoryTablesView> openViews;
     private final List<String> names;
     private final Runnable onRead;
+    private final Supplier<Prefetch> startPrefetch;
 
     /**
      * The original values of the rows that changed since the view was opened, by table and key. Null means that the row
@@ -44,7 +46,9 @@ public final class MemoryTablesView implements StorageEngine.ReadView {
             NavigableMap<String, NavigableMap<byte[], byte[]>> tables,
             String prefix,
             Collection<MemoryTablesView> openViews,
-            Runnable onRead) {
+            Runnable onRead,
+            Supplier<Prefetch> startPrefetch) {
+        this.startPrefetch = startPrefetch;
         this.onRead = onRead;
         this.tables = tables;
         this.prefix = prefix;
@@ -101,7 +105,7 @@ public final class MemoryTablesView implements StorageEngine.ReadView {
 
     @Override
     public Prefetch prefetch(String table, byte[] from, Prefetch.Range range) {
-        return new SimulatedPrefetch();
+        return startPrefetch.get();
     }
 
     @Override

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import kvctl.storage.common.DiskUsage;
 import kvctl.storage.common.Prefetch;
+import kvctl.storage.common.ReadTimer;
 import kvctl.storage.common.RowCursor;
 import kvctl.storage.common.RowVisitor;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +42,12 @@ public interface StorageEngine extends AutoCloseable {
 
     /** Prepares a scan that starts at {@code from} (inclusive). */
     Prefetch prefetch(String table, byte[] from, Prefetch.Range range);
+
+    /** Returns the measurements of the reads on all threads. */
+    ReadTimer readTimer();
+
+    /** Starts to read one page on another thread, so that an idle disk is measured too, unless such a read is pending. */
+    void startProbeRead();
 
     /** Sets the task that any thread runs after it has completed a prefetch. */
     default void setPrefetchListener(Runnable listener) {}

@@ -15,7 +15,7 @@ import kvctl.storage.common.Prefetch;
  * while there are prefetches.
  */
 final class Prefetcher {
-    private static final int MAX_THREADS = 16;
+    private static final int MAX_THREADS = Prefetch.MAX_CONCURRENT_READS;
     private static final long THREAD_IDLE_SECONDS = 5;
 
     /** Bounds the prefetches of reads that have timed out. With more than this, the event loop reads by itself. */
@@ -25,6 +25,7 @@ final class Prefetcher {
     private final PrefetchCache cache;
     private final ReadLatency latency = new ReadLatency();
     private final AtomicBoolean wasUsed = new AtomicBoolean();
+    private final AtomicBoolean isProbing = new AtomicBoolean();
     private final ThreadPoolExecutor threads = new ThreadPoolExecutor(
             MAX_THREADS, MAX_THREADS, THREAD_IDLE_SECONDS, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), task -> {
                 Thread thread = new Thread(task, "prefetch");
@@ -109,6 +110,20 @@ final class Prefetcher {
             }
         });
         return isDone::get;
+    }
+
+    /** Runs a read that only measures the disk, unless the previous one has not finished. */
+    void startProbe(Runnable read) {
+        if (!isProbing.compareAndSet(false, true)) {
+            return;
+        }
+        threads.execute(() -> {
+            try {
+                read.run();
+            } finally {
+                isProbing.set(false);
+            }
+        });
     }
 
     /** Empties the cache unless a prefetch has run since the previous call. */

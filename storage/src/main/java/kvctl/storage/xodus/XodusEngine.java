@@ -30,6 +30,7 @@ import jetbrains.exodus.log.Log;
 import jetbrains.exodus.log.LogConfig;
 import kvctl.storage.common.DiskUsage;
 import kvctl.storage.common.Prefetch;
+import kvctl.storage.common.ReadTimer;
 import kvctl.storage.common.RowCursor;
 import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageException;
@@ -178,6 +179,16 @@ public final class XodusEngine implements StorageEngine {
     @Override
     public Prefetch prefetch(String table, byte[] from, Prefetch.Range range) {
         return translateErrors(() -> openTable(table).prefetch(from, range));
+    }
+
+    @Override
+    public ReadTimer readTimer() {
+        return files.readTimer();
+    }
+
+    @Override
+    public void startProbeRead() {
+        prefetcher.startProbe(files::readRandomPage);
     }
 
     @Override

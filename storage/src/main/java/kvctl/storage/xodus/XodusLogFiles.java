@@ -6,12 +6,15 @@ import static kvctl.storage.xodus.ChecksumTrailer.PAGE_BYTES;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.NavigableSet;
 import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
@@ -21,6 +24,7 @@ import jetbrains.exodus.io.DataReader;
 import jetbrains.exodus.io.RemoveBlockType;
 import jetbrains.exodus.log.LogUtil;
 import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.common.ReadTimer;
 import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageException;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +55,7 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
     private final LogFileSystem fileSystem;
     private final VerifiedLogReader reader;
     private final CachePageChecksums cachePages = new CachePageChecksums();
+    private final ReadTimer readTimer = new ReadTimer(System::nanoTime);
     private final FreeSpaceMonitor freeSpace;
     private volatile @Nullable RuntimeException failure;
     private volatile boolean writesDisabled;
@@ -232,6 +237,35 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
         long available = Math.min(maxBytes, Math.min(fileStart + FILE_BYTES, endAddress) - address);
         int count = (int) Math.max(0, available - available % CACHE_PAGE_BYTES);
         return count == 0 ? 0 : new LogFileBlock(fileStart).read(output, address - fileStart, offset, count);
+    }
+
+    ReadTimer readTimer() {
+        return readTimer;
+    }
+
+    /**
+     * Times the read of a random page, which is as likely to be in the operating system's cache as the data of a
+     * random key. The page is not verified, because no transaction keeps the cleaner from deleting its file.
+     */
+    void readRandomPage() {
+        long startNs = readTimer.startRead();
+        try {
+            faults.beforeRead();
+            List<Long> addresses = listFileStartAddresses(0);
+            if (addresses.isEmpty()) {
+                return;
+            }
+            ThreadLocalRandom random = ThreadLocalRandom.current();
+            long address = addresses.get(random.nextInt(addresses.size()));
+            long pages = Math.max(1, new LogFileBlock(address).length() / CACHE_PAGE_BYTES);
+            try (FileChannel channel = FileChannel.open(logFilePath(address))) {
+                channel.read(ByteBuffer.allocate(CACHE_PAGE_BYTES), random.nextLong(pages) * CACHE_PAGE_BYTES);
+            }
+        } catch (IOException | UncheckedIOException e) {
+            // The file may have been deleted. Any other failure is reported by a read that needs the data.
+        } finally {
+            readTimer.finishRead(startNs);
+        }
     }
 
     private List<Long> listFileStartAddresses(long from) {
@@ -500,7 +534,13 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
         @Override
         public int read(byte[] output, long position, int offset, int count) {
             int available = (int) Math.max(0, Math.min(count, length() - position));
-            return reader.read(address, position, output, offset, available);
+            long startNs = readTimer.startRead();
+            try {
+                faults.beforeRead();
+                return reader.read(address, position, output, offset, available);
+            } finally {
+                readTimer.finishRead(startNs);
+            }
         }
 
         @Override

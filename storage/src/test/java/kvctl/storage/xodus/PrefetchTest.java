@@ -17,6 +17,7 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.RowCursor;
 import kvctl.storage.common.StorageConfig;
@@ -35,11 +36,12 @@ class PrefetchTest {
     private final SplittableRandom random = new SplittableRandom(1);
     private final NavigableMap<byte[], byte[]> rows = new TreeMap<>(Arrays::compareUnsigned);
     private final Queue<Runnable> cleanerTasks = new ConcurrentLinkedQueue<>();
+    private XodusLogFiles files;
     private XodusEngine engine;
 
     @BeforeEach
     void openEngine(@TempDir Path dir) throws IOException {
-        XodusLogFiles files = new XodusLogFiles(dir);
+        files = new XodusLogFiles(dir);
         files.recoverLogEnd();
         engine = new XodusEngine(dir, StorageConfig.DEFAULT, files, cleanerTasks::add);
         for (int i = 0; i < 4; i++) {
@@ -143,6 +145,35 @@ class PrefetchTest {
         await().until(() -> cleanAndCountDeletedBytes() > 0);
         assertThat(prefetches).allMatch(Prefetch::isDone);
         readRandomRows(true);
+    }
+
+    @Test
+    void M17_stalledPrefetchAndProbeAreMeasuredBeforeTheyFinish() {
+        assertStallIsMeasured(() -> engine.prefetch(TABLE, EMPTY, Prefetch.Range.ofRows(EMPTY, 1 << 20)));
+        assertStallIsMeasured(engine::startProbeRead);
+    }
+
+    private void assertStallIsMeasured(Runnable startRead) {
+        CompletableFuture<Void> gate = new CompletableFuture<>();
+        Thread loop = Thread.currentThread();
+        files.setFaultHook(new DiskFaultHook() {
+            @Override
+            public void beforeIo(String operation) {}
+
+            @Override
+            public void beforeRead() {
+                if (!Thread.currentThread().equals(loop)) {
+                    gate.join();
+                }
+            }
+        });
+        try {
+            startRead.run();
+            await().until(() -> engine.readTimer().takeSampleMs().orElse(0) >= 50);
+        } finally {
+            gate.complete(null);
+        }
+        await().until(() -> engine.readTimer().takeSampleMs().isEmpty());
     }
 
     private long cleanAndCountDeletedBytes() {

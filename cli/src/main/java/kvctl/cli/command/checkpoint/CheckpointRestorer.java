@@ -142,6 +142,7 @@ final class CheckpointRestorer {
                             REORDER,
                             THROTTLE,
                             SLOW_DISK,
+                            SLOW_READS,
                             FULL_DISK,
                             FAILING_DISK,
                             CLOCK_JUMP,

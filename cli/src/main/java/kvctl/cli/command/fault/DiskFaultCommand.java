@@ -19,19 +19,22 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "disk",
         header = "Make the disk of a node slow, full or failing.",
-        description = "%nslow TIME: each sync takes this much longer. full: no space is left, so the node accepts no "
+        description = "%nslow TIME: each sync takes this much longer. slow-reads TIME: each read of data that is not "
+                + "cached takes this much longer. full: no space is left, so the node accepts no "
                 + "writes. error: the next sync fails, and the node stops, because it is then unknown what "
                 + "is on the disk.",
         footer = {
             "  Make each sync of n2 50 ms slower:",
             "    kvctl disk n2 slow 50ms",
+            "  Make each disk read of n2 200 ms slower:",
+            "    kvctl disk n2 slow-reads 200ms",
             "  Fill the disk of a leader for 10 seconds:",
             "    kvctl disk leader:g1 full --for 10s",
             "  Make the next sync of n2 fail:",
             "    kvctl disk n2 error"
         })
 public final class DiskFaultCommand implements Callable<Integer> {
-    private static final List<String> KINDS = List.of("slow", "full", "error");
+    private static final List<String> KINDS = List.of("slow", "slow-reads", "full", "error");
 
     private final Shell shell;
 
@@ -46,14 +49,14 @@ public final class DiskFaultCommand implements Callable<Integer> {
             index = "1",
             paramLabel = "FAULT",
             completionCandidates = FaultKindCompletions.class,
-            description = "slow, full or error.")
+            description = "slow, slow-reads, full or error.")
     private String kind;
 
     @Parameters(
             index = "2",
             arity = "0..1",
             paramLabel = "TIME",
-            description = "For slow: how much longer a sync takes, such as 50ms.")
+            description = "For slow and slow-reads: how much longer a sync or a read takes, such as 50ms.")
     private @Nullable String time;
 
     @Mixin
@@ -82,23 +85,35 @@ public final class DiskFaultCommand implements Callable<Integer> {
     }
 
     private IntFunction<Fault> parseDiskFault() {
-        if (kind.equals("slow") == (time == null)) {
+        boolean needsTime = kind.equals("slow") || kind.equals("slow-reads");
+        if (needsTime == (time == null)) {
             throw UserException.usage(
-                    time == null ? "'disk NODE slow' needs a time." : "'disk NODE " + kind + "' does not take a time.",
-                    "kvctl disk " + CliText.quoteForHint(nodeArg) + " slow 50ms");
-        }
-        if (kind.equals("slow")) {
-            int ms = DelayMessagesCommand.parseDurationMs(time);
-            if (ms > Fault.SYNC_MS_MAX) {
-                throw UserException.usage("A sync can take at most 1m longer, not " + time + ".", null);
-            }
-            return id -> new Fault.SlowDisk(id, ms);
+                    "'disk NODE " + kind + (needsTime ? "' needs a time." : "' does not take a time."),
+                    "kvctl disk " + CliText.quoteForHint(nodeArg) + " " + (needsTime ? kind : "slow") + " 50ms");
         }
         return switch (kind) {
+            case "slow" -> {
+                int ms = parseDelayMs("sync");
+                yield id -> new Fault.SlowDisk(id, ms);
+            }
+            case "slow-reads" -> {
+                int ms = parseDelayMs("read");
+                yield id -> new Fault.SlowReads(id, ms);
+            }
             case "full" -> Fault.FullDisk::new;
             case "error" -> Fault.FailingDisk::new;
-            default -> throw UserException.usage("A disk can be made slow, full or error, not '" + kind + "'.", null);
+            default ->
+                throw UserException.usage(
+                        "A disk can be made slow, slow-reads, full or error, not '" + kind + "'.", null);
         };
+    }
+
+    private int parseDelayMs(String operation) {
+        int ms = DelayMessagesCommand.parseDurationMs(time);
+        if (ms > Fault.SYNC_MS_MAX) {
+            throw UserException.usage("A " + operation + " can take at most 1m longer, not " + time + ".", null);
+        }
+        return ms;
     }
 
     /** Creates a fault that has one rule for each of the given nodes. */

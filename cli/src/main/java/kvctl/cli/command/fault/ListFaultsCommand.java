@@ -152,7 +152,7 @@ public final class ListFaultsCommand implements Callable<Integer> {
             case DELAY, THROTTLE -> '~';
             case DUPLICATE -> '2';
             case REORDER -> '^';
-            case SLOW_DISK, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE ->
+            case SLOW_DISK, SLOW_READS, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE ->
                 throw new IllegalArgumentException(rule + " is not a link fault");
         };
     }

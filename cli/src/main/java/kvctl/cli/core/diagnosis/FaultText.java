@@ -37,7 +37,7 @@ public final class FaultText {
             case DELAY -> ((Fault.Delay) rule).jitterMs() > 0;
             case DROP -> ((Fault.Drop) rule).chance() < Fault.CERTAIN;
             case DUPLICATE -> ((Fault.Duplicate) rule).chance() < Fault.CERTAIN;
-            case CUT, CLOG, THROTTLE, SLOW_DISK, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE -> false;
+            case CUT, CLOG, THROTTLE, SLOW_DISK, SLOW_READS, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE -> false;
         });
     }
 
@@ -58,7 +58,7 @@ public final class FaultText {
                 "Traffic " + describeLinks() + " is limited to " + ((Fault.Throttle) rule).bytesPerS()
                         + " bytes per second.";
             case CLOG -> "Messages " + describeLinks() + " are held back until the fault is healed.";
-            case SLOW_DISK, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE -> describeNodeFault(rule);
+            case SLOW_DISK, SLOW_READS, FULL_DISK, FAILING_DISK, CLOCK_JUMP, CLOCK_RATE -> describeNodeFault(rule);
         };
     }
 
@@ -72,6 +72,9 @@ public final class FaultText {
             case SLOW_DISK ->
                 "Each disk sync of " + nodes + " takes " + Durations.format(((Fault.SlowDisk) rule).syncMs())
                         + " longer.";
+            case SLOW_READS ->
+                "Each disk read of " + nodes + " takes " + Durations.format(((Fault.SlowReads) rule).readMs())
+                        + " longer. Cached data is not affected.";
             case CLOCK_JUMP -> {
                 Fault.ClockJump jump = (Fault.ClockJump) rule;
                 yield clocks + (jump.offsetMs() < 0 ? " jumped back by " : " jumped forward by ")

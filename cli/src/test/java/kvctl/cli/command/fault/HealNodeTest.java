@@ -34,6 +34,7 @@ final class HealNodeTest {
             Map.entry(Fault.Reorder.class, "reorder all 10% --within 7ms"),
             Map.entry(Fault.Clog.class, "clog all"),
             Map.entry(Fault.SlowDisk.class, "disk all slow 1ms"),
+            Map.entry(Fault.SlowReads.class, "disk all slow-reads 1ms"),
             Map.entry(Fault.FullDisk.class, "disk all full"),
             Map.entry(Fault.ClockJump.class, "clock all back 20ms"),
             Map.entry(Fault.ClockRate.class, "clock all rate 1.05"));

@@ -43,6 +43,7 @@ final class BrokenCluster implements AutoCloseable {
         FAULT_ON_PAUSED_NODE,
         MOVE_FROM_DEAD_NODE,
         STALLING_LEADER,
+        STALLED_NODE,
         RESTART_UNDER_FAULT,
         FAULT_AFTER_HAND_OVER,
         DISJOINT_GROUPS,
@@ -168,6 +169,10 @@ final class BrokenCluster implements AutoCloseable {
             inject(
                     Situation.MOVE_FROM_DEAD_NODE,
                     "replica move g4 " + shuffled.get(0) + " " + shuffled.get(1) + " --no-wait");
+        } else if (choice == 7 && random.nextInt(3) == 0) {
+            ingredients.addAll(List.of(Situation.STALLED_NODE, Fault.SlowDisk.class));
+            run("disk leader-of:stall slow 1m");
+            run("put stall 1 --timeout 1s");
         } else if (choice == 7) {
             run("isolate n" + (1 + kvctl.diagnose().group(1).leaderId() % 3));
             ingredients.add(Fault.SlowDisk.class);

@@ -74,12 +74,12 @@ final class FaultyMinority {
     }
 
     private void addRandomFault(int id) {
-        int roll = random.nextInt(FaultKind.values().length + Condition.CREEPING.ordinal() + 2);
+        int roll = random.nextInt(FaultKind.values().length + Condition.CREEPING.ordinal() + 1);
         if (roll < Condition.CREEPING.ordinal()) {
             processConditions.put(id, Condition.values()[roll]);
             kinds.add(Condition.values()[roll]);
         } else {
-            // The two extra draws make delays more frequent, because they have the widest range of effects.
+            // The extra draw makes delays more frequent, because they have the widest range of effects.
             int index = roll - Condition.CREEPING.ordinal();
             FaultKind kind = index < FaultKind.values().length ? FaultKind.values()[index] : FaultKind.DELAY;
             faults.add(createRules(kind, id));
@@ -107,6 +107,7 @@ final class FaultyMinority {
                 case DUPLICATE -> onLinks(links, (from, to) -> new Fault.Duplicate(from, to, currentChance));
                 case REORDER -> onLinks(links, (from, to) -> new Fault.Reorder(from, to, currentChance, delayMs));
                 case SLOW_DISK -> List.of(new Fault.SlowDisk(id, delayMs));
+                case SLOW_READS -> List.of(new Fault.SlowReads(id, delayMs));
                 case FULL_DISK -> List.of(new Fault.FullDisk(id));
                 case FAILING_DISK -> List.of(new Fault.FailingDisk(id));
                 case CLOCK_JUMP -> List.of(new Fault.ClockJump(id, (int) (jumpMs * strength)));

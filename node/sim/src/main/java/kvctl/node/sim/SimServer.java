@@ -40,6 +40,7 @@ import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.common.StorageException;
 import kvctl.storage.common.StorageIdentity;
+import kvctl.storage.engine.SimulatedReads;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -244,6 +245,7 @@ public final class SimServer extends SimProcess {
             StorageIdentity identity = new StorageIdentity(topology.cluster(), self.name(), self.id());
             disk.setScheduler(new BackgroundThread());
             disk.setReadLatencyNs(limits.readLatencyNs());
+            disk.setReadDevice(new ReadDevice());
             storage = Storage.openSimulated(disk, identity, diskIncarnation, limits.storage());
             memoryBudget = new MemoryBudget(self.settings().heapBytes());
             SplittableRandom random = new SplittableRandom(rng.nextLong());
@@ -573,6 +575,24 @@ public final class SimServer extends SimProcess {
                 // the messages just sent.
                 listener.onIterationFinished(SimServer.this);
             }
+        }
+    }
+
+    /** Delays the prefetches as the injected faults require. Reads on the event loop take no virtual time. */
+    private final class ReadDevice implements SimulatedReads.Device {
+        @Override
+        public long nowMs() {
+            return SimServer.this.nowMs();
+        }
+
+        @Override
+        public long readDelayMs() {
+            return faults.readDelayMs();
+        }
+
+        @Override
+        public void schedule(long delayMs, Runnable task) {
+            scheduleBackgroundTask(delayMs, task);
         }
     }
 

@@ -430,7 +430,7 @@ class PlacementScenarioTest {
                 LastingFault.Kind.UNORDERED_LINK,
                 List.of(Fault.Duplicate.class, Fault.Reorder.class),
                 LastingFault.Kind.SLOW_DISK,
-                List.of(Fault.SlowDisk.class),
+                List.of(Fault.SlowDisk.class, Fault.SlowReads.class),
                 LastingFault.Kind.FULL_DISK,
                 List.of(Fault.FullDisk.class),
                 LastingFault.Kind.FAST_CLOCK,

@@ -279,6 +279,7 @@ function describeNodeEvent(scene, event, nodeName, lastReportedAt) {
     .replace(/^delay (\S+) (.*)/, 'link $1 is slow: $2')
     .replace(/^drop all (\S+)/, 'every link loses $1 of its messages')
     .replace(/^drop (\S+) (\S+)/, 'link $1 loses $2 of its messages')
+    .replace(/^disk (\S+) slow-reads (\S+)/, 'the disk of $1 reads slowly: $2')
     .replace(/^disk (\S+) slow (\S+)/, 'the disk of $1 is slow: $2')
     .replace(/^clock (\S+) rate 0\.1$/, (all, nodes) => `${clocks(nodes)} 10× slower`)
     .replace(/^clock (\S+) rate (\S+)/, (all, nodes, rate) => `${clocks(nodes)} at ${rate}× speed`);
