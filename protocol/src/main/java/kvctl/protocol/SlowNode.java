@@ -3,7 +3,7 @@ package kvctl.protocol;
 /**
  * A node that has stayed much slower than its peers, which are the nodes that share a group with it.
  *
- * @param latencyMs the time of a sync if the disk is the cause, and otherwise that of a slow round trip to the node
+ * @param latencyMs the time of a sync or a read if the disk is the cause, and otherwise that of a slow round trip to the node
  * @param peerLatencyMs the same measurement for its peers
  */
 public record SlowNode(int nodeId, Cause cause, int latencyMs, int peerLatencyMs) {
@@ -17,7 +17,7 @@ public record SlowNode(int nodeId, Cause cause, int latencyMs, int peerLatencyMs
     /** Returns a clause with the measurements, such as "n1 has slow links: a round trip takes ...". */
     public String describe(String nodeName) {
         String symptom = switch (cause) {
-            case DISK -> " has a slow disk: a sync takes ";
+            case DISK -> " has a slow disk: a sync or a read takes ";
             case LINKS -> " has slow or lossy links: a round trip often takes ";
             case CPU -> " gets too little CPU time: a round trip often takes ";
         };

@@ -229,7 +229,7 @@ public sealed interface ControlMessage {
     /**
      * Describes a node and its links in response to a {@link LatencyProbe}.
      *
-     * @param syncMs the time that the node's recent syncs have taken
+     * @param syncMs the time that the node's recent syncs or table reads have taken, whichever is longer
      * @param isBusy whether the node's own load is high enough to delay its messages to all peers
      * @param isStarved whether the node often wakes up much later than it intends to
      * @param votingGroupIds the groups in which the node can vote and store entries

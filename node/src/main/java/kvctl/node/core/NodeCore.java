@@ -66,7 +66,7 @@ public final class NodeCore {
     private final ShardSnapshotRegistry views;
     private final NodeStatusReporter reporter;
     private final RequestRouter router;
-    private final NodeLoad load = new NodeLoad();
+    private final NodeLoad load;
     private final LeaderChallenger challenger;
     private final PlacementAgent placement;
     private final MemoryBudget memory;
@@ -173,6 +173,7 @@ public final class NodeCore {
             throw storage.newLostFileException(ShardMapCache.METADATA_KEY);
         }
         this.transport = dependencies.transport();
+        this.load = new NodeLoad(storage);
         Topology.Node self = topology.node(nodeId);
         this.watermarks = topology.isInMemory()
                 ? new DiskSpaceTracker(nodeId, self.settings().memoryBytes() / 8, true, dependencies.transport())

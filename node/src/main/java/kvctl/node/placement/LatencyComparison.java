@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * M17).
  *
  * @param reports the recent reports of the local node and of the peers that respond, by node id
- * @param slowDiskIds the nodes whose syncs have been much slower than those of the others throughout the measurement
+ * @param slowDiskIds the nodes whose disks have been much slower than those of the others throughout the measurement
  */
 public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer> slowDiskIds) {
     public static final LatencyComparison EMPTY = new LatencyComparison(Map.of(), Set.of());
@@ -35,13 +35,13 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer
         return latencyMs >= floorMs && latencyMs >= MIN_SLOWDOWN * otherMs;
     }
 
-    /** Returns whether a node's latest syncs are much slower than those of most other nodes. */
-    static boolean hasSlowSyncs(int nodeId, Map<Integer, LatencyReport> reports) {
-        return isMuchSlower(reports.get(nodeId).syncMs(), peerSyncMs(nodeId, reports), MIN_SLOW_MS);
+    /** Returns whether a node's latest syncs or reads are much slower than those of most other nodes. */
+    static boolean hasSlowDisk(int nodeId, Map<Integer, LatencyReport> reports) {
+        return isMuchSlower(reports.get(nodeId).syncMs(), peerDiskMs(nodeId, reports), MIN_SLOW_MS);
     }
 
-    /** Returns the upper median of the times that the other nodes need for a sync. */
-    private static int peerSyncMs(int nodeId, Map<Integer, LatencyReport> reports) {
+    /** Returns the upper median of the times that the other nodes need for a sync or a read. */
+    private static int peerDiskMs(int nodeId, Map<Integer, LatencyReport> reports) {
         List<Integer> times = reports.keySet().stream()
                 .filter(id -> id != nodeId)
                 .map(id -> reports.get(id).syncMs())
@@ -78,7 +78,8 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer
     /** Returns the latency from which a link counts as slow, given the load that one of its ends has reported. */
     private int floorMs(int nodeId, int peerId) {
         LatencyReport report = reports.get(nodeId);
-        if (report == null) {
+        // A node that waits for its disk is slow, even if the wait keeps its event loop busy.
+        if (report == null || slowDiskIds.contains(nodeId)) {
             return MIN_SLOW_MS;
         }
         if (report.isBusy() || report.fullLinks().stream().anyMatch(link -> link.nodeId() == peerId)) {
@@ -131,7 +132,7 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer
         if (latencyMs < MIN_SLOW_MS || hasFastLink) {
             return null;
         }
-        SlowNode slowDisk = new SlowNode(nodeId, SlowNode.Cause.DISK, report.syncMs(), peerSyncMs(nodeId, reports));
+        SlowNode slowDisk = new SlowNode(nodeId, SlowNode.Cause.DISK, report.syncMs(), peerDiskMs(nodeId, reports));
         if (slowDiskIds.contains(nodeId)) {
             return slowDisk; // This verdict needs no third node, and holds under load too.
         }
@@ -147,6 +148,6 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer
             peerLatencyMs = Math.max(peerLatencyMs, fastest.highMs());
         }
         SlowNode.Cause cause = report.isStarved() ? SlowNode.Cause.CPU : SlowNode.Cause.LINKS;
-        return hasSlowSyncs(nodeId, reports) ? slowDisk : new SlowNode(nodeId, cause, latencyMs, peerLatencyMs);
+        return hasSlowDisk(nodeId, reports) ? slowDisk : new SlowNode(nodeId, cause, latencyMs, peerLatencyMs);
     }
 }

@@ -66,7 +66,7 @@ public final class LatencyMonitor {
     private final Groups groups;
     private final ControlMessageSender sender;
     private final Map<Integer, Peer> peers = new TreeMap<>();
-    private final Map<Integer, Long> slowSyncsSinceMs = new TreeMap<>();
+    private final Map<Integer, Long> slowDisksSinceMs = new TreeMap<>();
     private long round;
     private long nextRoundMs = Long.MIN_VALUE;
     private long nextUpdateMs = Long.MIN_VALUE;
@@ -124,7 +124,8 @@ public final class LatencyMonitor {
                 becomeSuspicious(nowMs);
             }
         }
-        if (load.syncMs() >= LatencyComparison.MIN_SLOW_MS) {
+        load.sampleReads();
+        if (load.diskMs() >= LatencyComparison.MIN_SLOW_MS) {
             becomeSuspicious(nowMs);
         }
         isMeasuring = nowMs < Math.max(suspiciousUntilMs, requestedUntilMs);
@@ -134,7 +135,7 @@ public final class LatencyMonitor {
         if (!isMeasuring) {
             votingGroupIds = List.of();
             links = List.of();
-            slowSyncsSinceMs.clear();
+            slowDisksSinceMs.clear();
             return LatencyComparison.EMPTY;
         }
         return compare(nowMs);
@@ -159,20 +160,20 @@ public final class LatencyMonitor {
         votingGroupIds = groups.votingGroupIds();
         reports.put(nodeId, createReport(0));
         if (reports.values().stream().anyMatch(report -> report.syncMs() >= LeaderScore.MIN_DISTANCE_MS)) {
-            load.requestSync(ROUNDS_PER_UPDATE * roundMs, nowMs);
+            load.probeDisk(ROUNDS_PER_UPDATE * roundMs, nowMs);
         }
         return new LatencyComparison(reports, findSlowDisks(reports, nowMs));
     }
 
-    /** Returns the nodes whose syncs have stayed slow. When all disks change together, they briefly seem to differ. */
+    /** Returns the nodes whose disks have stayed slow. When all disks change together, they briefly seem to differ. */
     private Set<Integer> findSlowDisks(Map<Integer, LatencyReport> reports, long nowMs) {
         List<Integer> slowIds = reports.keySet().stream()
-                .filter(id -> LatencyComparison.hasSlowSyncs(id, reports))
+                .filter(id -> LatencyComparison.hasSlowDisk(id, reports))
                 .toList();
-        slowSyncsSinceMs.keySet().retainAll(slowIds);
-        slowIds.forEach(id -> slowSyncsSinceMs.putIfAbsent(id, nowMs));
+        slowDisksSinceMs.keySet().retainAll(slowIds);
+        slowIds.forEach(id -> slowDisksSinceMs.putIfAbsent(id, nowMs));
         return slowIds.stream()
-                .filter(id -> nowMs - slowSyncsSinceMs.get(id) >= LatencyWindow.SIZE * roundMs)
+                .filter(id -> nowMs - slowDisksSinceMs.get(id) >= LatencyWindow.SIZE * roundMs)
                 .collect(Collectors.toSet());
     }
 
@@ -196,7 +197,7 @@ public final class LatencyMonitor {
     private LatencyReport createReport(long probeRound) {
         return new LatencyReport(
                 probeRound,
-                load.syncMs(),
+                load.diskMs(),
                 load.isLoopBusy(),
                 load.isStarved(),
                 votingGroupIds,
@@ -218,9 +219,9 @@ public final class LatencyMonitor {
         if (peer == null) {
             return;
         }
-        int syncMs = Math.max(report.syncMs(), load.syncMs());
-        long latencyMs = peer.window.recordReply(report.round(), syncMs, nowMs);
-        peer.distantReplies = latencyMs - syncMs >= LeaderScore.MIN_DISTANCE_MS ? peer.distantReplies + 1 : 0;
+        int diskMs = Math.max(report.syncMs(), load.diskMs());
+        long latencyMs = peer.window.recordReply(report.round(), diskMs, nowMs);
+        peer.distantReplies = latencyMs - diskMs >= LeaderScore.MIN_DISTANCE_MS ? peer.distantReplies + 1 : 0;
         if (latencyMs >= LatencyComparison.MIN_SLOW_MS || isDistant(from)) {
             becomeSuspicious(nowMs);
         }

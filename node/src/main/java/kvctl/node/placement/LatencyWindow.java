@@ -44,10 +44,10 @@ final class LatencyWindow {
     }
 
     /** Records the reply to a probe, and returns its latency, or 0 if the probe is unknown or has been answered. */
-    long recordReply(long round, int syncMs, long nowMs) {
+    long recordReply(long round, int diskMs, long nowMs) {
         for (Sample sample : samples) {
             if (sample.round == round && sample.latencyMs == UNANSWERED) {
-                sample.latencyMs = nowMs - sample.sentMs + syncMs;
+                sample.latencyMs = nowMs - sample.sentMs + diskMs;
                 return sample.latencyMs;
             }
         }

@@ -5,19 +5,22 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import kvctl.node.control.ControlMessage.FullLink;
+import kvctl.storage.Storage;
 
 /**
  * A node's measurements of itself, which explain why it responds slowly: its disk, its own work, or CPU starvation.
  * Only the node's event loop thread uses this class.
  */
 public final class NodeLoad {
-    /** The reported time per sync is the median of this many syncs, so that a single stall does not count. */
-    private static final int SYNC_SAMPLES = 5;
+    /** The reported times of the disk are medians of this many samples, so that a single stall does not count. */
+    private static final int DISK_SAMPLES = 5;
 
     private static final int PERIOD_MS = 2_000;
 
     /** A node stays busy for this long, which covers the latencies that were measured under its load. */
     private static final int BUSY_HOLD_MS = 10_000;
+
+    private static final int MIN_STALLED_READ_MS = 1_000;
 
     private static final int MIN_BUSY_PERCENT = 50;
 
@@ -30,8 +33,10 @@ public final class NodeLoad {
         long transmissionMs;
     }
 
+    private final Storage storage;
     private final Map<Integer, BusyLink> busyLinks = new TreeMap<>();
     private final ArrayDeque<Integer> syncTimesMs = new ArrayDeque<>();
+    private final ArrayDeque<Integer> readTimesMs = new ArrayDeque<>();
     private long lastSyncMs = Long.MIN_VALUE / 2;
     private boolean isSyncRequested;
     private long periodMs;
@@ -41,22 +46,52 @@ public final class NodeLoad {
     private long remainingBusyMs;
     private boolean isStarved;
 
+    public NodeLoad(Storage storage) {
+        this.storage = storage;
+    }
+
     /** Records how long a sync has taken. */
     public void recordSync(long durationMs, long nowMs) {
-        if (syncTimesMs.size() == SYNC_SAMPLES) {
-            syncTimesMs.removeFirst();
-        }
-        syncTimesMs.addLast((int) Math.min(Integer.MAX_VALUE, Math.max(0, durationMs)));
+        addSample(syncTimesMs, durationMs);
         lastSyncMs = nowMs;
         isSyncRequested = false;
     }
 
+    /** Records how long the reads of the tables have taken since the previous call, on any thread. */
+    void sampleReads() {
+        storage.readTimer().takeSampleMs().ifPresent(ms -> addSample(readTimesMs, ms));
+    }
+
+    private static void addSample(ArrayDeque<Integer> samples, long ms) {
+        if (samples.size() == DISK_SAMPLES) {
+            samples.removeFirst();
+        }
+        samples.addLast((int) Math.min(Integer.MAX_VALUE, Math.max(0, ms)));
+    }
+
+    private static int median(ArrayDeque<Integer> samples) {
+        return samples.stream().sorted().skip(samples.size() / 2).findFirst().orElse(0);
+    }
+
     public int syncMs() {
-        return syncTimesMs.stream()
-                .sorted()
-                .skip(syncTimesMs.size() / 2)
-                .findFirst()
-                .orElse(0);
+        return median(syncTimesMs);
+    }
+
+    /** Returns the time that the disk adds to a request, which is that of a sync or a read, whichever is longer. */
+    int diskMs() {
+        return Math.max(syncMs(), median(readTimesMs));
+    }
+
+    /** Returns the time that a read takes if that is long enough for requests to time out, and otherwise 0. */
+    public int stalledReadMs() {
+        long ms = Math.max(median(readTimesMs), storage.readTimer().oldestReadAgeMs());
+        return ms < MIN_STALLED_READ_MS ? 0 : (int) Math.min(Integer.MAX_VALUE, ms);
+    }
+
+    /** Measures a read, and a sync if the last one is older than {@code maxAgeMs}. A follower may have neither to do. */
+    void probeDisk(long maxAgeMs, long nowMs) {
+        requestSync(maxAgeMs, nowMs);
+        storage.startProbeRead();
     }
 
     /** Requests a sync if the last one is older than {@code maxAgeMs}, so that an idle disk is measured too. */

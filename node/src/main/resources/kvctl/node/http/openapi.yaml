@@ -765,7 +765,7 @@ components:
       properties:
         nodeId: { type: integer }
         cause: { type: string, enum: [DISK, LINKS, CPU] }
-        latencyMs: { type: integer, description: 'The time of a sync for a disk, and otherwise of a slow round trip.' }
+        latencyMs: { type: integer, description: 'The time of a sync or a read for a disk, and otherwise of a slow round trip.' }
         peerLatencyMs: { type: integer }
     GroupVoters:
       type: object

@@ -39,6 +39,14 @@ final class LatencyComparisonTest {
     }
 
     @Test
+    void M17_nodeThatWaitsForItsDiskIsNotExcusedAsBusy() {
+        List<LinkLatency> links = List.of(new LinkLatency(2, 200, 200), new LinkLatency(3, 1, 1));
+        LatencyComparison comparison =
+                new LatencyComparison(Map.of(1, report(false, links), 2, report(true, List.of())), Set.of(2));
+        assertThat(comparison.isSlowerFor(1, 2, 3)).isTrue();
+    }
+
+    @Test
     void olderReleaseSeesAFullLinkAsABusyNode() {
         assertThat(reportFullLink(4, 40).withoutFullLinks()).isEqualTo(report(true, List.of()));
     }

@@ -74,7 +74,7 @@ public class BadNodeScenarioTest {
     /** Replaces the faults with rules in which {@code *} stands for each other node, and {@code -} for both ways. */
     private void inject(String rules) {
         List<Fault> faults = Stream.of(rules.split("; "))
-                .flatMap(rule -> rule.contains("-")
+                .flatMap(rule -> rule.contains("-") && !rule.startsWith("disk")
                         ? Stream.of(rule.replace('-', '>'), rule.replaceAll("(\\S+)-(\\S+)", "$2>$1"))
                         : Stream.of(rule))
                 .flatMap(rule -> rule.contains("*")
@@ -148,6 +148,49 @@ public class BadNodeScenarioTest {
         assertThat(cluster.leaderId(0)).isNotEqualTo(1).isEqualTo(cluster.leaderId(1));
         assertThat(slowNodesSeenByN2().stream().map(slow -> slow.nodeId() + " " + slow.cause()))
                 .containsExactlyElementsOf(cause == null ? List.of() : List.of("1 " + cause));
+    }
+
+    /** Starts scans, which always read the tables, at the given rate. */
+    private void scanFor(long ms, int scansPer100Ms) {
+        for (long elapsedMs = 0; elapsedMs < ms; elapsedMs += 100) {
+            IntStream.range(0, scansPer100Ms).forEach(i -> scan());
+            cluster.runFor(100);
+        }
+    }
+
+    private CompletableFuture<?> scan() {
+        return admin.admin().scanPageAsync(0, new byte[0], new byte[0], 10);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"80ms, 1", "200ms, 10", "1m, 1"})
+    void M17_leaderWithSlowReadsIsReplacedAndNamedUntilItRecovers(String delay, int scansPer100Ms) {
+        startWithLeaderN1();
+        inject("disk n1 slow-reads " + delay);
+        scanFor(PROMISED_MS, scansPer100Ms);
+
+        cluster.await(scan(), 20);
+        assertThat(cluster.leaderId(1)).isNotEqualTo(1);
+        cluster.runFor(PROMISED_MS);
+        assertThat(slowNodesSeenByN2().stream().map(slow -> slow.nodeId() + " " + slow.cause()))
+                .containsExactly("1 DISK");
+
+        cluster.server(1).faultInjector().handleRequest(new Request.HealFaults("f"), response -> {});
+        cluster.runFor(PROMISED_MS);
+        assertThat(slowNodesSeenByN2()).isEmpty();
+    }
+
+    /** Only the leader has reads to serve. The last load exceeds what its disk can read. */
+    @ParameterizedTest
+    @CsvSource({"100ms, 1", "3s, 1", "40ms, 50"})
+    void M18_leaderStaysIfAllDisksReadEquallySlowly(String delay, int scansPer100Ms) {
+        startWithLeaderN1();
+        List<Long> before = terms();
+        inject("disk n1 slow-reads " + delay + "; disk * slow-reads " + delay);
+        scanFor(PROMISED_MS, scansPer100Ms);
+
+        assertThat(terms()).isEqualTo(before);
+        assertThat(log).isEmpty();
     }
 
     @Test

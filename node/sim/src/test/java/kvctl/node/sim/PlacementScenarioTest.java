@@ -124,7 +124,7 @@ class PlacementScenarioTest {
         await(
                 "the recovery of an idle disk",
                 () -> cluster.server(1).core().slowNodeIds().isEmpty());
-        assertThat(log.get(0)).contains("n1 has a slow disk: a sync takes 20");
+        assertThat(log.get(0)).contains("n1 has a slow disk: a sync or a read takes 20");
     }
 
     @Test
