@@ -62,7 +62,9 @@ public enum Feature {
     /** The links that a node's own traffic fills, in its latency reports. */
     FULL_LINK_REPORTS(15, Gate.RECEIVER),
     /** The fault that delays the reads of tables. */
-    SLOW_READ_FAULTS(15, Gate.RECEIVER);
+    SLOW_READ_FAULTS(15, Gate.RECEIVER),
+    /** A node's report in its status that its own reads have stalled. */
+    STALLED_READ_REPORTS(15, Gate.RECEIVER);
 
     /** The processes that must support a feature before it is used. */
     public enum Gate {

@@ -29,6 +29,7 @@ import kvctl.storage.common.DiskUsage;
  * loop thread uses this class.
  */
 final class NodeStatusReporter {
+    private static final int MIN_STALLED_READ_MS = 1_000;
 
     private final NodeCore.Dependencies dependencies;
     private final MultiRaft raft;
@@ -92,7 +93,19 @@ final class NodeStatusReporter {
                 raft.groupIds().stream().filter(leaders::isPinned).toList(),
                 placementTasks.get(),
                 findChangingGroups(),
-                leaders.slowNodes());
+                findSlowNodes());
+    }
+
+    /** Adds this node if its reads have stalled, which needs no comparison and so holds even if no leader moves. */
+    private List<SlowNode> findSlowNodes() {
+        List<SlowNode> slowNodes = new ArrayList<>(leaders.slowNodes());
+        long readMs = dependencies.storage().readTimer().longestRecentReadMs();
+        if (readMs >= MIN_STALLED_READ_MS) {
+            int nodeId = replicaManager.localNode().id();
+            slowNodes.add(
+                    new SlowNode(nodeId, SlowNode.Cause.STALLED_READS, (int) Math.min(Integer.MAX_VALUE, readMs), 0));
+        }
+        return slowNodes;
     }
 
     private List<GroupVoters> findChangingGroups() {

@@ -20,8 +20,6 @@ public final class NodeLoad {
     /** A node stays busy for this long, which covers the latencies that were measured under its load. */
     private static final int BUSY_HOLD_MS = 10_000;
 
-    private static final int MIN_STALLED_READ_MS = 1_000;
-
     private static final int MIN_BUSY_PERCENT = 50;
 
     private static final int MIN_STARVED_PERCENT = 20;
@@ -80,12 +78,6 @@ public final class NodeLoad {
     /** Returns the time that the disk adds to a request, which is that of a sync or a read, whichever is longer. */
     int diskMs() {
         return Math.max(syncMs(), median(readTimesMs));
-    }
-
-    /** Returns the time that a read takes if that is long enough for requests to time out, and otherwise 0. */
-    public int stalledReadMs() {
-        long ms = Math.max(median(readTimesMs), storage.readTimer().oldestReadAgeMs());
-        return ms < MIN_STALLED_READ_MS ? 0 : (int) Math.min(Integer.MAX_VALUE, ms);
     }
 
     /** Measures a read, and a sync if the last one is older than {@code maxAgeMs}. A follower may have neither to do. */

@@ -9,6 +9,7 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMapCodec;
+import kvctl.protocol.SlowNode;
 
 /** Removes from responses the fields that clients of earlier protocol versions cannot decode. */
 final class OlderClients {
@@ -24,7 +25,8 @@ final class OlderClients {
                     .map(fault -> withoutNewerRules(fault, version))
                     .filter(fault -> !fault.rules().isEmpty())
                     .toList());
-        } else if (response instanceof Response.StatusReply reply && !Feature.LATENCY_REPORTS.isSupportedBy(version)) {
+        } else if (response instanceof Response.StatusReply reply
+                && !Feature.STALLED_READ_REPORTS.isSupportedBy(version)) {
             return new Response.StatusReply(adaptStatus(reply.status(), version));
         } else if (response instanceof Response.VitalsReply reply
                 && !Feature.DATA_VERSION_REPORT.isSupportedBy(version)) {
@@ -43,6 +45,9 @@ final class OlderClients {
     private static NodeStatus adaptStatus(NodeStatus status, int version) {
         boolean knowsPlacement = Feature.PLACEMENT_REPORTS.isSupportedBy(version);
         boolean knowsDetails = Feature.PLACEMENT_DETAILS.isSupportedBy(version);
+        List<SlowNode> comparedNodes = status.slowNodes().stream()
+                .filter(slow -> slow.cause() != SlowNode.Cause.STALLED_READS)
+                .toList();
         return new NodeStatus(
                 status.nodeId(),
                 status.name(),
@@ -58,7 +63,7 @@ final class OlderClients {
                 knowsPlacement ? status.pinnedGroupIds() : List.of(),
                 knowsDetails ? status.placementTasks() : List.of(),
                 knowsDetails ? status.changingGroups() : List.of(),
-                List.of());
+                Feature.LATENCY_REPORTS.isSupportedBy(version) ? comparedNodes : List.of());
     }
 
     private static Response withoutTtls(Request request, Response original) {

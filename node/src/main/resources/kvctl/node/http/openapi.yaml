@@ -764,7 +764,7 @@ components:
       required: [nodeId, cause, latencyMs, peerLatencyMs]
       properties:
         nodeId: { type: integer }
-        cause: { type: string, enum: [DISK, LINKS, CPU] }
+        cause: { type: string, enum: [DISK, LINKS, CPU, STALLED_READS] }
         latencyMs: { type: integer, description: 'The time of a sync or a read for a disk, and otherwise of a slow round trip.' }
         peerLatencyMs: { type: integer }
     GroupVoters:

@@ -55,7 +55,7 @@ class OlderClientsTest {
     }
 
     @Test
-    void statusHasNoSlowNodesButKeepsItsTasks() {
+    void statusHasOnlyKnownSlowNodesButKeepsItsTasks() {
         Function<List<SlowNode>, Response> status = slowNodes -> new Response.StatusReply(new NodeStatus(
                 1,
                 "n1",
@@ -72,8 +72,11 @@ class OlderClientsTest {
                 List.of(new PlacementTask(1, "waiting", "", 7, false)),
                 List.of(),
                 slowNodes));
-        Response current = status.apply(List.of(new SlowNode(2, SlowNode.Cause.CPU, 300, 2)));
+        SlowNode starved = new SlowNode(2, SlowNode.Cause.CPU, 300, 2);
+        Response current = status.apply(List.of(starved, new SlowNode(1, SlowNode.Cause.STALLED_READS, 3_000, 0)));
 
+        assertThat(OlderClients.adapt(new Request.GetStatus(), current, Feature.STALLED_READ_REPORTS.version() - 1))
+                .isEqualTo(status.apply(List.of(starved)));
         assertThat(OlderClients.adapt(new Request.GetStatus(), current, Feature.LATENCY_REPORTS.version() - 1))
                 .isEqualTo(status.apply(List.of()));
     }

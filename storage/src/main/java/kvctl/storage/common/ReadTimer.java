@@ -11,6 +11,9 @@ import java.util.function.LongSupplier;
 public final class ReadTimer {
     private static final long NS_PER_MS = 1_000_000;
 
+    /** The time for which a finished read counts as recent, which bridges the gaps between the reads of a slow disk. */
+    private static final long RECENT_NS = 2_000 * NS_PER_MS;
+
     private final LongSupplier clockNs;
 
     /** The start times of the unfinished reads, oldest first. Each thread has at most one. */
@@ -18,6 +21,8 @@ public final class ReadTimer {
 
     private long finishedReads;
     private long totalNs;
+    private long longestNs;
+    private long longestEndNs;
 
     public ReadTimer(LongSupplier clockNs) {
         this.clockNs = clockNs;
@@ -32,12 +37,23 @@ public final class ReadTimer {
 
     public synchronized void finishRead(long startNs) {
         startTimesNs.removeFirstOccurrence(startNs);
+        long endNs = clockNs.getAsLong();
         finishedReads++;
-        totalNs += clockNs.getAsLong() - startNs;
+        totalNs += endNs - startNs;
+        if (endNs - startNs >= longestNs || endNs - longestEndNs > RECENT_NS) {
+            longestNs = endNs - startNs;
+            longestEndNs = endNs;
+        }
+    }
+
+    /** Returns the time of the longest read that is unfinished or has finished recently. */
+    public synchronized long longestRecentReadMs() {
+        boolean isRecent = clockNs.getAsLong() - longestEndNs <= RECENT_NS;
+        return Math.max(oldestReadAgeMs(), isRecent ? longestNs / NS_PER_MS : 0);
     }
 
     /** Returns the age of the oldest unfinished read, or 0 if there is none. */
-    public synchronized long oldestReadAgeMs() {
+    private long oldestReadAgeMs() {
         return startTimesNs.isEmpty() ? 0 : (clockNs.getAsLong() - startTimesNs.getFirst()) / NS_PER_MS;
     }
 

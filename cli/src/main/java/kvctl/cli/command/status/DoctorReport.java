@@ -93,7 +93,10 @@ final class DoctorReport {
     void reportSlowNodes(Diagnosis diagnosis, boolean isDiskCheck) {
         for (int nodeId : diagnosis.slowNodeIds()) {
             SlowNode slow = diagnosis.findSlowNode(nodeId);
-            if (isDiskCheck == (slow == null || slow.cause() == SlowNode.Cause.DISK)) {
+            if (isDiskCheck
+                    == (slow == null
+                            || slow.cause() == SlowNode.Cause.DISK
+                            || slow.cause() == SlowNode.Cause.STALLED_READS)) {
                 addFinding(
                         WARNING,
                         diagnosis.map().nodeName(nodeId),

@@ -104,15 +104,29 @@ final class AvailabilityText {
                     + (electing.size() == 1 ? " elects" : " elect") + " a leader."
                     + text.describeActingLeaders(electing));
         }
+        List<GroupDiagnosis> stalled = serversThat(group -> diagnosis.hasStalledReads(group.leaderId()));
+        if (!stalled.isEmpty()) {
+            sentences.add(describeStalledReads(stalled));
+        }
         if (sentences.isEmpty()) {
             return null;
         }
-        boolean hasRest =
-                !serversThat(group -> group.state() == State.AVAILABLE).isEmpty();
+        boolean hasRest = !serversThat(group -> group.state() == State.AVAILABLE && !stalled.contains(group))
+                .isEmpty();
         boolean isTotalOutage = !servers.isEmpty() && servers.stream().allMatch(GroupDiagnosis::needsRepair);
         return String.join(" ", sentences)
                 + (hasRest ? " The other keys are available." : "")
                 + (isTotalOutage ? "" : describeController());
+    }
+
+    private String describeStalledReads(List<GroupDiagnosis> stalled) {
+        List<Integer> leaderIds = stalled.stream()
+                .map(GroupDiagnosis::leaderId)
+                .distinct()
+                .sorted()
+                .toList();
+        return "Reads" + forKeysOf(stalled) + " may be slow or fail, because they wait for the "
+                + (leaderIds.size() == 1 ? "disk of " : "disks of ") + text.nodeNames(leaderIds, "and") + ".";
     }
 
     /** Names the keys that a sentence is about, unless they are all keys. */

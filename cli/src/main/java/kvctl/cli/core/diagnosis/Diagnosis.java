@@ -67,8 +67,8 @@ public final class Diagnosis {
                         .flatMap(report -> report.migrations().stream())
                         .toList());
         this.shards = IntStream.range(0, map.shardGroups().length)
-                .mapToObj(
-                        id -> ShardDiagnosis.of(id, groupOf(map.owner(id)), groupOf(map.taker(id)), migrations.get(id)))
+                .mapToObj(id -> ShardDiagnosis.of(
+                        id, groupOf(map.owner(id)), groupOf(map.taker(id)), migrations.get(id), this::hasStalledReads))
                 .toList();
         this.sides = network.sidesOf(nodeIds(report -> report.condition().responds()));
         List<Integer> mainSide = findMainSide();
@@ -401,13 +401,21 @@ public final class Diagnosis {
         return report != null && report.status() != null && report.status().hasSlowDisk();
     }
 
-    /** Returns any node's measurement of a slow node, or null. An older release reports only that its disk is slow. */
+    boolean hasStalledReads(int nodeId) {
+        SlowNode slow = findSlowNode(nodeId);
+        return slow != null && slow.cause() == SlowNode.Cause.STALLED_READS;
+    }
+
+    /**
+     * Returns any node's measurement of a slow node, preferably one of stalled reads, or null. An older release reports
+     * only that its disk is slow.
+     */
     public @Nullable SlowNode findSlowNode(int nodeId) {
         return reports.values().stream()
                 .filter(report -> report.status() != null)
                 .flatMap(report -> report.status().slowNodes().stream())
                 .filter(slow -> slow.nodeId() == nodeId)
-                .findFirst()
+                .max(Comparator.comparing(slow -> slow.cause() == SlowNode.Cause.STALLED_READS))
                 .orElse(null);
     }
 
@@ -535,7 +543,7 @@ public final class Diagnosis {
                 && nodes.stream().allMatch(node -> node.condition() == NodeCondition.UP)
                 && groups.stream()
                         .allMatch(group -> group.state() == GroupDiagnosis.State.AVAILABLE || !group.reportsRoles())
-                && shards.stream().noneMatch(ShardDiagnosis::isFrozen)
+                && shards.stream().noneMatch(shard -> shard.isFrozen() || shard.hasStalledReads())
                 && placementTasks().stream().noneMatch(PlacementTask::isOverdue)
                 && !areMovesPaused();
     }

@@ -281,9 +281,11 @@ public final class DiagnosisText {
     public String describeSlowNode(int nodeId) {
         String name = diagnosis.map().nodeName(nodeId);
         SlowNode slow = diagnosis.findSlowNode(nodeId);
-        return slow == null
-                ? name + " has a slow disk, so it leads no group until the disk has recovered."
-                : slow.describe(name) + ". It leads no group until it has recovered.";
+        if (slow == null) {
+            return name + " has a slow disk, so it leads no group until the disk has recovered.";
+        }
+        return slow.describe(name)
+                + (diagnosis.hasStalledReads(nodeId) ? "." : ". It leads no group until it has recovered.");
     }
 
     // --- the causes ---

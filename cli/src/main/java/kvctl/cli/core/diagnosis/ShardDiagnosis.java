@@ -1,6 +1,7 @@
 package kvctl.cli.core.diagnosis;
 
 import java.util.Locale;
+import java.util.function.IntPredicate;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.health.GroupDiagnosis.Certainty;
 import kvctl.node.health.GroupDiagnosis.State;
@@ -15,19 +16,21 @@ import org.jspecify.annotations.Nullable;
  * @param owner the group that the shard map names, or null if it names none
  * @param target the group to which the shard is moving, or null
  * @param isHandedOver whether a node has reported that the target has taken the shard over
+ * @param hasStalledReads whether the disk reads of the server's leader have stalled
  */
 public record ShardDiagnosis(
         int shardId,
         @Nullable GroupDiagnosis server,
         @Nullable GroupDiagnosis owner,
         @Nullable GroupDiagnosis target,
-        boolean isHandedOver) {
+        boolean isHandedOver,
+        boolean hasStalledReads) {
     /** The availability of a shard. Scripts depend on the {@linkplain #word names}. */
     public enum Verdict {
         AVAILABLE,
         READS_ONLY,
         UNAVAILABLE,
-        /** The evidence is missing, or the group is electing a leader. */
+        /** The evidence is missing, the group is electing a leader, or its leader serves only cached keys. */
         UNKNOWN;
 
         public String word() {
@@ -40,15 +43,17 @@ public record ShardDiagnosis(
             int shardId,
             @Nullable GroupDiagnosis owner,
             @Nullable GroupDiagnosis target,
-            @Nullable MigrationStatus migration) {
+            @Nullable MigrationStatus migration,
+            IntPredicate hasStalledReads) {
         MigrationPhase phase = target == null || migration == null ? null : migration.phase();
         GroupDiagnosis server = phase == MigrationPhase.FREEZE ? null : owner;
         boolean isHandedOver = phase != null && phase.compareTo(MigrationPhase.FREEZE) > 0;
         // A target that could not be asked may have taken over a shard that its source does not serve.
         boolean mayBeHandedOver =
                 target != null && target.state() == State.UNKNOWN && (server == null || server.needsRepair());
-        return new ShardDiagnosis(
-                shardId, isHandedOver || mayBeHandedOver ? target : server, owner, target, isHandedOver);
+        GroupDiagnosis decisive = isHandedOver || mayBeHandedOver ? target : server;
+        boolean isStalled = decisive != null && hasStalledReads.test(decisive.leaderId());
+        return new ShardDiagnosis(shardId, decisive, owner, target, isHandedOver, isStalled);
     }
 
     /** Returns whether the shard has not been frozen, so that its move can be cancelled without its target. */
@@ -63,6 +68,9 @@ public record ShardDiagnosis(
     public Verdict verdict() {
         if (server == null) {
             return Verdict.UNAVAILABLE;
+        }
+        if (hasStalledReads) {
+            return Verdict.UNKNOWN;
         }
         return switch (server.state()) {
             case AVAILABLE -> Verdict.AVAILABLE;
