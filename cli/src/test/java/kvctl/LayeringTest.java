@@ -474,7 +474,7 @@ final class LayeringTest {
             "ClientFuture FutureCopies HostNameCheck HostNameLink LocalProcess SocketLink SocketTransport"
                     + " IoThreadWatchdog RequestIdHolder SslContextEngineFactory TaskScheduler TlsChannel Transport",
             // Links
-            "ConnectionManager ConnectionProbe ForwardableLink LatencySampler NodeDialer NodeLink",
+            "ConnectionManager ConnectionProbe ForwardableLink LatencySampler NodeDialer NodeLink ReadLatency",
             // Call state
             "Call ClientErrors ClientEventListener DeduplicationSession LoggingEventListener NodeQueue OutcomeTracker",
             // Policies

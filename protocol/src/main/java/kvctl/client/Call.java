@@ -95,9 +95,18 @@ final class Call implements Runnable {
     final @Nullable String pinnedAddress;
 
     /** The id of the only node that may respond, or 0 if the call is not pinned to a node id. */
-    final int pinnedNodeId;
+    int pinnedNodeId;
 
     final boolean isWrite;
+
+    /** Whether this is a get or a scan of one shard, to which a consistency level applies. */
+    final boolean isRead;
+
+    /** Whether this is a copy of a read that only measures a node's latency. Its result is discarded. */
+    final boolean isReadProbe;
+
+    /** Whether this stale read may go to any replica, because the node that would normally serve it is slow or unknown. */
+    boolean bypassesDefaultReplica;
 
     /**
      * Whether this call changes the cluster's configuration or its migration settings. Such a call belongs to no
@@ -128,6 +137,7 @@ final class Call implements Runnable {
 
     State state = State.QUEUED;
     long startedMs;
+    long firstSentMs;
     long deadlineMs;
 
     /** The time at which the dispatcher next processes this call, unless a response or another event arrives first. */
@@ -214,6 +224,8 @@ final class Call implements Runnable {
         this.pinnedNodeId = builder.nodeId;
         this.pinnedAddress = builder.address;
         this.isWrite = builder.isWrite;
+        this.isRead = builder.isRead;
+        this.isReadProbe = builder.isReadProbe;
         this.isConfigChange = builder.isConfigChange;
         this.isUrgent = builder.isUrgent;
         this.reads = builder.reads;
@@ -291,7 +303,19 @@ final class Call implements Runnable {
 
     /** Returns whether any replica, not only the leader, may serve this read. */
     boolean allowsAnyReplica() {
-        return reads != null && reads.allowsFollowerReads();
+        return bypassesDefaultReplica || reads != null && reads.allowsFollowerReads();
+    }
+
+    /** Returns a builder for a copy of this read that measures the latency of a node. */
+    Builder toReadProbe(int nodeId) {
+        Builder probe = new Builder(operationName, requestFactory);
+        probe.isRead = true;
+        probe.isReadProbe = true;
+        probe.reads = reads;
+        probe.shardId = shardId;
+        probe.nodeId = nodeId;
+        probe.timeoutMs = timeoutMs;
+        return probe;
     }
 
     boolean isPinnedToNode() {
@@ -321,6 +345,8 @@ final class Call implements Runnable {
         int nodeId;
         String address;
         boolean isWrite;
+        boolean isRead;
+        boolean isReadProbe;
         boolean isConfigChange;
         boolean isUrgent;
         boolean internal;

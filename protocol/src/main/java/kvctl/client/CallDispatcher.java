@@ -80,7 +80,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         this.onCallFinished = onCallFinished;
         this.scheduler = new TaskScheduler(transport);
         this.connections = new ConnectionManager(transport, config, scheduler, this, events);
-        this.router = new CallRouter(connections);
+        this.router = new CallRouter(config, connections);
         this.flow = new FlowController(config.maxInFlight());
         this.sessions = new SessionManager(transport);
         this.metadata = new MetadataRefresher(this, config, connections);
@@ -171,6 +171,9 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
             return;
         }
         call.shardId = router.chooseShard(call);
+        if (call.attempts == 0 && call.shardId >= 0 && !call.isReadProbe && router.isReplicaRead(call)) {
+            bypassDefaultReplicaIfSlow(call, nowMs);
+        }
         call.groupId = router.chooseGroup(call);
         NodeLink target = call.groupId == Call.NO_OWNER ? null : chooseNode(call, nowMs);
         if (target != null) {
@@ -189,7 +192,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
     private @Nullable NodeLink chooseNode(Call call, long nowMs) {
         NodeLink node = router.findPreferredNode(call, nowMs);
         if (node == null) {
-            List<NodeLink> candidates = router.candidatesFor(call);
+            List<NodeLink> candidates = chooseCandidates(call, nowMs);
             int skipped = CallRouter.countCandidatesToSkip(call, candidates, nowMs);
             if (skipped >= 0) {
                 node = candidates.get((call.roundRobinIndex + skipped) % candidates.size());
@@ -197,6 +200,50 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
             }
         }
         return node;
+    }
+
+    /** Returns the nodes among which a call rotates. A new read probes a slow replica whose turn it would have been. */
+    private List<NodeLink> chooseCandidates(Call call, long nowMs) {
+        List<NodeLink> all = router.candidatesFor(call);
+        List<NodeLink> fast = router.excludeSlowReplicas(call, all, nowMs);
+        if (fast.size() < all.size() && call.attempts == 0) {
+            // With the shared index, a client that alternates reads and writes would use only one of two replicas.
+            call.roundRobinIndex = transport.random().nextInt(1 << 16);
+            probeRandomReplica(call, all, fast, nowMs);
+        }
+        return fast;
+    }
+
+    /** Releases a read from its default replica if that is slow, and measures the others if it may be. */
+    private void bypassDefaultReplicaIfSlow(Call call, long nowMs) {
+        NodeLink node = router.findDefaultReplica(call);
+        call.bypassesDefaultReplica |= node == null && call.reads == null; // The leader is unknown.
+        if (node == null || !node.hasHighReadLatency()) {
+            return;
+        }
+        List<NodeLink> replicas = router.replicasFor(call);
+        if (CallRouter.isSlowReplica(node, replicas, nowMs)) {
+            call.pinnedNodeId = 0;
+            call.bypassesDefaultReplica = true;
+        } else if (!replicas.isEmpty()) {
+            probeRandomReplica(call, replicas, List.of(node), nowMs);
+        }
+    }
+
+    /**
+     * Draws a replica, and sends it a copy of a read unless it is in use or was probed recently. No caller waits for the
+     * copy, and the draw keeps the probes within the replica's normal share of the reads.
+     */
+    private void probeRandomReplica(Call read, List<NodeLink> replicas, List<NodeLink> inUse, long nowMs) {
+        NodeLink node = replicas.get(transport.random().nextInt(replicas.size()));
+        if (node == null || inUse.contains(node) || nowMs < node.nextReadProbeMs) {
+            return;
+        }
+        node.nextReadProbeMs = Long.MAX_VALUE;
+        submitInternal(
+                read.toReadProbe(node.nodeId),
+                (result, failure) ->
+                        node.nextReadProbeMs = transport.nowMs() + ClientConfig.MIN_READ_PROBE_INTERVAL_MS);
     }
 
     private NodeQueue queueOf(NodeLink node) {
@@ -286,6 +333,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         Call.Attempt attempt = new Call.Attempt(call, queue, correlationId, transport.nowMs());
         queue.addAttempt(attempt);
         call.pendingAttempts.add(attempt);
+        call.firstSentMs = call.attempts == 0 ? attempt.sentMs : call.firstSentMs;
         call.attempts++;
         if (call.attempts > 1) {
             events.onRetry(call, queue.node);
@@ -334,6 +382,11 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         Result result = call.toResult(response, attempt.node);
         if (result.isStale() && call.watermark.isWatermarkNewerThanRead(result)) {
             onRejected(attempt, new Response.Refused(Response.Code.TOO_OLD, ClientErrors.BEHIND_SESSION, 0));
+            return;
+        }
+        router.recordResponse(attempt, result, transport.nowMs());
+        if (call.isReadProbe) {
+            finish(call, result, null); // No caller sees the result, so it must not advance the watermark.
             return;
         }
         connections.advanceSessionWatermark(call.request, result);
@@ -455,6 +508,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         NodeLink node = attempt.node;
         long nowMs = transport.nowMs();
         call.outcome.onAttemptRejected(refused.code());
+        router.recordResponse(attempt, null, nowMs);
         Action action = retries.afterRejection(attempt, refused, nowMs);
         if (action != Action.NONE && !call.hasGivenUp) {
             call.lastRejectionCode = refused.code();
@@ -634,6 +688,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
             }
             return;
         }
+        router.recordSilence(call, nowMs);
         boolean unresponsive = call.state == State.AWAITING_CONNECTION;
         if (unresponsive) {
             connections.markUnresponsive(call.awaitedQueue.node, nowMs);
@@ -666,6 +721,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
 
     /** Completes a call and releases its resources. Exactly one of {@code result} and {@code failure} is non-null. */
     private void finish(Call call, @Nullable Result result, @Nullable KvException failure) {
+        router.recordSilence(call, transport.nowMs());
         call.transitionTo(State.DONE);
         for (Call.Attempt attempt : call.pendingAttempts) {
             attempt.queue.removeAttempt(attempt.correlationId);

@@ -134,6 +134,7 @@ final class CallSubmitter {
     }
 
     Call.Builder applyReadOptions(Call.Builder builder) {
+        builder.isRead = true;
         builder.reads = reads;
         builder.nodeId = reads == null ? 0 : Math.max(0, reads.from());
         return builder;

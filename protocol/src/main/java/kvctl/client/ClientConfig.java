@@ -11,6 +11,7 @@ record ClientConfig(
         String name,
         Credentials credentials,
         int colocatedNodeId,
+        boolean bypassesSlowLocalReplica,
         long requestTimeoutMs,
         long failoverTimeoutMs,
         int maxInFlight,
@@ -37,6 +38,9 @@ record ClientConfig(
 
     /** The minimum delay before reconnecting to a node after its connection was refused or failed. */
     static final long RECONNECT_DELAY_MS = 50;
+
+    /** The minimum interval between the end of a node's read probe and the start of the next. */
+    static final long MIN_READ_PROBE_INTERVAL_MS = 200;
 
     ClientConfig {
         for (String endpoint : endpoints) {

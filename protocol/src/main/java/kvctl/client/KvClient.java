@@ -343,6 +343,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
         private @Nullable Supplier<String> tokenSupplier;
         private @Nullable TlsEngineFactory engineFactory;
         private int colocatedNodeId;
+        private boolean bypassesSlowLocalReplica;
         private long requestTimeoutMs = 2000;
         private long failoverTimeoutMs;
         private int maxInFlight = 1024;
@@ -439,6 +440,16 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
          */
         public Builder at(int nodeId) {
             colocatedNodeId = nodeId;
+            return this;
+        }
+
+        /**
+         * Lets other replicas serve the reads that name the {@linkplain #at co-located node} while that node is slow. This
+         * is for the client inside a node, which names its own replica only to save a round trip.
+         */
+        @Internal
+        public Builder bypassSlowLocalReplica() {
+            bypassesSlowLocalReplica = true;
             return this;
         }
 
@@ -590,6 +601,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
                             name,
                             credentials.withOverrides(tokenSupplier, engineFactory != null),
                             colocatedNodeId,
+                            bypassesSlowLocalReplica,
                             requestTimeoutMs,
                             effectiveFailoverTimeoutMs(),
                             maxInFlight,

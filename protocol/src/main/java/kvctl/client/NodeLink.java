@@ -49,6 +49,12 @@ final class NodeLink {
     /** The time that the node has recently taken to answer a large write. */
     final LatencyEstimate largeWriteLatency = new LatencyEstimate();
 
+    /** Null until a read has been timed, which keeps a short-lived CLI command from loading the class. */
+    private @Nullable ReadLatency readLatency;
+
+    /** The time before which the node gets no read probe, or the maximum value while one is in flight. */
+    long nextReadProbeMs = Long.MIN_VALUE;
+
     long connectStartedMs;
 
     /** The time that the current connection took to open. */
@@ -129,6 +135,17 @@ final class NodeLink {
 
     boolean wasRecentlyUnresponsive(long nowMs) {
         return nowMs < suspectUntilMs;
+    }
+
+    ReadLatency readLatency() {
+        if (readLatency == null) {
+            readLatency = new ReadLatency();
+        }
+        return readLatency;
+    }
+
+    boolean hasHighReadLatency() {
+        return readLatency != null && readLatency.isHigh();
     }
 
     /** Returns the node's name for error messages, followed by its address unless the two are the same. */

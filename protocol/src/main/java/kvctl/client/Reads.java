@@ -18,14 +18,14 @@ import org.jspecify.annotations.Nullable;
 public record Reads(Freshness.Level level, long maxAgeMs, int from) {
     /**
      * The default routing, as a value of {@link #from}: reads go to the leader, except that stale reads go to the
-     * replicas in round-robin order.
+     * replicas in round-robin order, skipping slow ones.
      */
     public static final int BEST = 0;
 
     /**
-     * Round-robin routing across all replicas, as a value of {@link #from}. A follower needs a round trip to its leader
-     * to serve a linearizable read. If the nodes run an external program, the first attempt of each write is routed in
-     * the same way, because any of them may accept writes.
+     * Round-robin routing across the replicas that are not slow, as a value of {@link #from}. A follower needs a round
+     * trip to its leader to serve a linearizable read. If the nodes run an external program, slow ones are included, and
+     * the first attempt of each write is routed in the same way, because any of them may accept writes.
      */
     public static final int EACH = -1;
 

@@ -73,7 +73,7 @@ final class RetryPolicy {
         if (call.isPinnedToNode()) {
             boolean isTransient =
                     code == Response.Code.TOO_OLD || code == Response.Code.NOT_LEADER || code == Response.Code.BUSY;
-            return call.reads != null && isTransient ? Action.BACK_OFF : Action.FAIL;
+            return call.reads != null && isTransient && !call.isReadProbe ? Action.BACK_OFF : Action.FAIL;
         }
         return switch (code) {
             case BAD_REQUEST, FORBIDDEN, CONFLICT -> Action.FAIL;

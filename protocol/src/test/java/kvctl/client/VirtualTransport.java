@@ -32,6 +32,7 @@ final class VirtualTransport implements Transport {
         boolean down;
         boolean paused;
         long lifetimeId;
+        long responseDelayMs;
         final ArrayDeque<Runnable> backlog = new ArrayDeque<>();
         final List<VirtualLink> links = new ArrayList<>();
 
@@ -327,7 +328,7 @@ final class VirtualTransport implements Transport {
         }
 
         private void deliverToClient(Runnable action) {
-            schedule(nextDelayMs(), () -> {
+            schedule(nextDelayMs() + node.responseDelayMs, () -> {
                 if (!closed && !silenced) {
                     action.run();
                 }
