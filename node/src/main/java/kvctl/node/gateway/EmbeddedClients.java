@@ -84,6 +84,7 @@ public final class EmbeddedClients {
                         .name(self.node().name())
                         .credentials(credentials())
                         .at(self.node().id())
+                        .bypassSlowLocalReplica()
                         .requestTimeout(Duration.ofMillis(requestTimeoutMs))
                         // The client must not copy values, because the memory budget counts each value only once.
                         .zeroCopy(true)
