@@ -23,6 +23,7 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
     private final List<String> tables;
     private final long index;
     private final long term;
+    private final long initialDiskBytes;
     private final SnapshotChunk.ChunkWriter chunkWriter = new SnapshotChunk.ChunkWriter();
 
     /**
@@ -60,6 +61,7 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
         this.tables = view.tableNames();
         this.index = group.lastApplied;
         this.term = group.lastAppliedTerm;
+        this.initialDiskBytes = storage.diskUsage().bytes();
         this.retainedEntriesTable = group.tablePrefix(uniqueGeneration) + "behind";
     }
 
@@ -132,6 +134,8 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
         }
         chunkWriter.writeEndRecord(rowCount, index, term);
         isFullyRead = true;
+        // The retained entries may take much longer to send, and no file can be deleted while the view is open.
+        view.close();
     }
 
     @Override
@@ -192,10 +196,18 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
         return closed;
     }
 
+    void closeIfFillingDisk(long remainingBytes) {
+        if (!closed && storage.isViewFillingDisk(initialDiskBytes, remainingBytes)) {
+            close();
+        }
+    }
+
     @Override
     public void close() {
+        if (!closed && !isFullyRead) {
+            view.close();
+        }
         closed = true;
-        view.close();
         if (hasRetainedEntries) {
             hasRetainedEntries = false;
             storage.dropTable(retainedEntriesTable);

@@ -51,6 +51,9 @@ import org.jspecify.annotations.Nullable;
  * calling thread is preserved, and neither aborts nor corrupts a save (D3).
  */
 public final class Storage implements RaftStore {
+    /** Growth of the storage that never closes a view, so that a node with a full disk can be backed up. */
+    private static final long MIN_VIEW_GROWTH_BYTES = 16 << 20;
+
     /** The name of the table that holds a group's membership. No state machine uses this name. */
     private static final String MEMBERS_TABLE = ":members";
 
@@ -622,6 +625,23 @@ public final class Storage implements RaftStore {
         } catch (RuntimeException e) {
             throw recordFatalFailure(e);
         }
+    }
+
+    /**
+     * Returns whether a view must be closed, because the storage has grown during its lifetime by more than the space that
+     * remains. No file can be deleted while a view is open, so a slow reader would otherwise let the writes fill the disk.
+     *
+     * @param initialDiskBytes the size of the storage when the view was opened
+     * @param remainingBytes the free disk space that writes may still use
+     */
+    public boolean isViewFillingDisk(long initialDiskBytes, long remainingBytes) {
+        DiskUsage usage = diskUsage();
+        return usage.durable() && usage.bytes() - initialDiskBytes > Math.max(MIN_VIEW_GROWTH_BYTES, remainingBytes);
+    }
+
+    /** Closes the snapshots for followers that {@linkplain #isViewFillingDisk fill the disk}. Their transfers start again. */
+    public void closeSnapshotsThatFillDisk(long remainingBytes) {
+        openSnapshots.forEach(source -> source.closeIfFillingDisk(remainingBytes));
     }
 
     // ---- groups

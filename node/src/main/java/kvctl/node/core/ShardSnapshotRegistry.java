@@ -24,9 +24,6 @@ final class ShardSnapshotRegistry {
     private static final int MAX_OPEN_VIEWS = 8;
     private static final long IDLE_TIMEOUT_MS = 60_000;
 
-    /** Growth of the storage that never closes a view, so that a node with a full disk can be backed up. */
-    private static final long MIN_GROWTH_BYTES = 16 << 20;
-
     /** A page is only read, and not replicated, so more of it fits a slice of background work. */
     private static final int SLICE_PAGE_BYTES = 2 * BackgroundBudget.SLICE_BYTES;
 
@@ -144,18 +141,14 @@ final class ShardSnapshotRegistry {
     }
 
     /**
-     * Closes each snapshot during whose lifetime the storage has grown by more than the space that remains. No file can
-     * be deleted while a snapshot is open, so a slow reader would otherwise let the writes fill the disk.
+     * Closes each snapshot that {@linkplain Storage#isViewFillingDisk fills the disk}, including those for followers.
      *
      * @param remainingBytes the free disk space that writes may still use
      */
     void closeSnapshotsThatFillDisk(long remainingBytes) {
-        if (openViews.isEmpty() || !storage.diskUsage().durable()) {
-            return;
-        }
-        long diskBytes = storage.diskUsage().bytes();
+        storage.closeSnapshotsThatFillDisk(remainingBytes);
         openViews.replaceAll((id, each) -> {
-            if (diskBytes - each.initialDiskBytes() <= Math.max(MIN_GROWTH_BYTES, remainingBytes)) {
+            if (!storage.isViewFillingDisk(each.initialDiskBytes(), remainingBytes)) {
                 return each;
             }
             each.close();
