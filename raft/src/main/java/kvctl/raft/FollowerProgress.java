@@ -132,6 +132,10 @@ final class FollowerProgress {
         return !isCatchingUp;
     }
 
+    boolean isCatchingUp() {
+        return isCatchingUp;
+    }
+
     long inflightBytes() {
         return inflightBytes;
     }

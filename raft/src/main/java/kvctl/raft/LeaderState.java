@@ -96,6 +96,7 @@ final class LeaderState {
 
     private long lastSnapshotTransferId;
     private long uncommittedBytes;
+    private long appendedBytes;
     long heartbeatDueMs;
 
     /** The commit index that was most recently sent to followers. */
@@ -277,6 +278,19 @@ final class LeaderState {
 
     void onEntryAppended(Entry entry) {
         uncommittedBytes += entry.sizeBytes();
+        appendedBytes += entry.sizeBytes();
+    }
+
+    long appendedBytes() {
+        return appendedBytes;
+    }
+
+    /** Returns the size of the new entries on their way to a follower, or 0 if it does not respond or is catching up. */
+    long newEntryBytesInFlightTo(int nodeId, long nowMs) {
+        FollowerProgress progress = progressOf(nodeId);
+        return progress != null && !progress.isCatchingUp() && progress.isResponsive(nowMs, config)
+                ? progress.inflightBytes()
+                : 0;
     }
 
     void onEntriesCommitted(long from, long to) {
@@ -388,12 +402,13 @@ final class LeaderState {
         return sentBytes > 0;
     }
 
-    /** Returns a message with the entries from an index on, or null if a follower that is catching up must wait. */
+    /** Returns a message with the entries from an index on, or null if the follower must wait for its link. */
     private @Nullable AppendEntries nextEntries(
             FollowerProgress progress, long index, long commitIndex, Outbox outbox) {
         int maxBytes = config.limits().maxMessageBytes();
         if (progress.checkCaughtUp(commitIndex)) {
-            return createAppendEntries(index, commitIndex, maxBytes);
+            int allowedBytes = outbox.reserveEntryBytes(groupId, progress.nodeId, progress.inflightBytes(), maxBytes);
+            return allowedBytes == 0 ? null : createAppendEntries(index, commitIndex, allowedBytes);
         }
         int pieceBytes = outbox.pieceBytes(progress.nodeId, maxBytes, maxBytes);
         boolean isLinkFull = pieceBytes < maxBytes && progress.inflightBytes() > pieceBytes;

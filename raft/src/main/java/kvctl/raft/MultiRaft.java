@@ -376,6 +376,15 @@ public final class MultiRaft {
                 >= MAX_OUTGOING_SNAPSHOTS;
     }
 
+    /** Returns the size of the new entries that all local leaders have sent to a node, and that it has not acknowledged. */
+    public long newEntryBytesInFlightTo(int peerId, long nowMs) {
+        long bytes = 0;
+        for (Replica replica : replicas.values()) {
+            bytes += replica.raft.isLeader() ? replica.raft.leaderState().newEntryBytesInFlightTo(peerId, nowMs) : 0;
+        }
+        return bytes;
+    }
+
     /** Returns true if {@link #save} will write to disk in this iteration. */
     public boolean hasUnsavedState() {
         boolean unsaved = !saves.isEmpty();
@@ -483,6 +492,11 @@ public final class MultiRaft {
             if (chunk != null) {
                 outbox.chargePiece(to, chunk.payloadBytes());
                 outbox.send(replica.groupId, to, chunk);
+                outbox.onSnapshotProgress(
+                        replica.groupId,
+                        to,
+                        chunk.payloadBytes(),
+                        replica.raft.leaderState().appendedBytes());
             }
         }
     }

@@ -36,6 +36,21 @@ public interface Outbox {
     /** Accounts for a piece that is about to be sent. */
     default void chargePiece(int to, long bytes) {}
 
+    /**
+     * Reports a piece of a snapshot transfer, which is a chunk or some of the entries that were written since it began.
+     *
+     * @param appendedBytes the size of all entries that the leader has appended in its term
+     */
+    default void onSnapshotProgress(int groupId, int to, long sentBytes, long appendedBytes) {}
+
+    /**
+     * Returns the size of the next message with new entries for a follower that has caught up, or 0 if the link is full.
+     * In that case, the caller asks again in the next iteration.
+     */
+    default int reserveEntryBytes(int groupId, int to, long bytesInFlight, int maxBytes) {
+        return maxBytes;
+    }
+
     /** Returns false if a node is known to be full or slow, so that a leader must not hold writes back for it. */
     default boolean isWorthWaitingFor(int nodeId) {
         return true;

@@ -13,7 +13,10 @@ import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.flow.BackgroundBudget;
 import kvctl.node.flow.CopyPacer;
+import kvctl.node.flow.JobProgressMonitor.Progress;
+import kvctl.node.flow.JobProgressMonitor.Writers;
 import kvctl.node.flow.PendingRequest;
+import kvctl.node.flow.ReplicationWindow;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.memory.CoreLimits;
@@ -56,6 +59,7 @@ public final class NodeCore {
     private final MultiRaft raft;
     private final BackgroundBudget budget = new BackgroundBudget(this::countClientOperations);
     private final CopyPacer pacer;
+    private final ReplicationWindow window;
     private final ReplicaManager replicaManager;
     private final ShardMapCache mapCache;
     private final DiskSpaceTracker watermarks;
@@ -190,6 +194,7 @@ public final class NodeCore {
         this.raft = new MultiRaft(
                 nodeId, raftStore, new RaftOutbox(), dependencies.limits().fullLogBytes());
         this.replicaManager = new ReplicaManager(topology, self, raft, watermarks, dependencies);
+        this.window = new ReplicationWindow(pacer, to -> raft.newEntryBytesInFlightTo(to, replicaManager.nowMs()));
         this.mapCache = new ShardMapCache(nodeId, topology, storage.nodeMetadata(), dependencies.transport(), nowMs);
         dataVersion.raiseTo(mapCache.desiredMembership().minVersion());
         this.migrator = new ShardMigrator(nodeId, migrationLimits, raft, replicaManager, mapCache::shardMap, pacer);
@@ -229,8 +234,9 @@ public final class NodeCore {
         public void send(int groupId, int to, Message message) {
             if (watermarks.shouldSendRaftMessage(to, message)) {
                 messageObserver.send(groupId, to, message);
-                if (pacer.isCopyingTo(to)) {
-                    pacer.sendAndMeasure(to, message.payloadBytes(), () -> transport.send(groupId, to, message));
+                long bytes = message.payloadBytes();
+                if (pacer.shouldMeasure(to, bytes)) {
+                    pacer.sendAndMeasure(to, bytes, () -> transport.send(groupId, to, message));
                 } else {
                     transport.send(groupId, to, message);
                 }
@@ -260,6 +266,22 @@ public final class NodeCore {
             if (watermarks.freeSpaceLevelOf(to) != DiskSpaceTracker.Level.NONE) {
                 pacer.chargePiece(to, bytes);
             }
+        }
+
+        /** Writers are not slowed for a follower whose own disk or link is the obstacle. */
+        @Override
+        public void onSnapshotProgress(int groupId, int to, long sentBytes, long appendedBytes) {
+            boolean isHealthy = isWorthWaitingFor(to) && !pacer.isOnlySaturatedLink(to);
+            budget.progress()
+                    .report(
+                            List.of(groupId, to),
+                            new Progress(0, sentBytes, appendedBytes),
+                            isHealthy ? Writers.ofGroup(groupId) : null);
+        }
+
+        @Override
+        public int reserveEntryBytes(int groupId, int to, long bytesInFlight, int maxBytes) {
+            return window.reserve(groupId, to, bytesInFlight, maxBytes);
         }
 
         @Override
@@ -387,6 +409,7 @@ public final class NodeCore {
         placement.tick(mapCache.shardMap(), nowMs);
         challenger.tick(nowMs);
         pacer.tick(nowMs);
+        window.beginIteration();
         raft.tickAndCollectSaves(nowMs);
     }
 
@@ -526,6 +549,9 @@ public final class NodeCore {
 
     /** Returns the time at which the next event-loop iteration must run if no input arrives. It may be in the past. */
     public long nextDeadlineMs() {
+        if (window.hasPendingTurn()) {
+            return replicaManager.nowMs();
+        }
         long copyMs =
                 Math.min(pacer.nextDeadlineMs(), Math.min(migrator.nextDeadlineMs(), membership.nextDeadlineMs()));
         long waitingMs = Math.min(budget.nextDeadlineMs(), router.nextDeadlineMs());

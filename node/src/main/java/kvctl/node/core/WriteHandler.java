@@ -3,6 +3,8 @@ package kvctl.node.core;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import kvctl.node.flow.AdmissionController;
+import kvctl.node.flow.JobProgressMonitor;
+import kvctl.node.flow.JobProgressMonitor.Writers;
 import kvctl.node.flow.PendingRequest;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.command.RestoreCommand;
@@ -46,7 +48,8 @@ final class WriteHandler implements RequestCallback.Handler {
             LocalGroups groups,
             ConsistencyLevelHandler consistency,
             ExpiryScheduler expiryScheduler,
-            KeyVersionFloorEnforcer versionFloor) {
+            KeyVersionFloorEnforcer versionFloor,
+            JobProgressMonitor jobs) {
         ReplicaManager replicaManager = groups.replicaManager();
         this.self = replicaManager.localNode();
         this.groups = groups;
@@ -60,6 +63,7 @@ final class WriteHandler implements RequestCallback.Handler {
         this.batcher = new PutBatcher(raft, () -> groups.reporter().peers().canUse(Feature.PUT_BATCHES));
         this.admission = new AdmissionController(
                 replicaManager.limits(),
+                jobs,
                 raft::hasLogCapacity,
                 replicaManager::writePressure,
                 this::handleAdmittedWrite);
@@ -88,7 +92,8 @@ final class WriteHandler implements RequestCallback.Handler {
         if (machine == null || !leaders.isLeader(groupId)) {
             handleAdmittedWrite(pending, 0);
         } else {
-            admission.submit(pending, machine.writes().estimateReadBytes(shardId, request));
+            admission.submit(
+                    pending, machine.writes().estimateReadBytes(shardId, request), new Writers(groupId, shardId));
         }
     }
 

@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
+import kvctl.node.flow.JobProgressMonitor.Writers;
 import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.LatencyEstimate;
 import kvctl.protocol.Response;
@@ -17,7 +18,8 @@ import kvctl.storage.common.CodeProbe;
 /**
  * Decides when a write may be proposed, so that the slowest stage sets the pace (HAZARDS A1). The cost of a write is
  * its size plus that of the stored values that it reads. Expensive writes start in the order of their arrival, and only
- * a few are in flight at a time. Cheap writes overtake them, and wait only while the logs are full.
+ * a few are in flight at a time. Cheap writes overtake them, and wait only while the logs are full. Before
+ * that, a write waits if it feeds a background job that cannot keep up; see {@link JobProgressMonitor}.
  *
  * <p>A write that could no longer complete before its deadline is rejected with BUSY instead of being started. All
  * times are on the clock of the requests' deadlines, which unlike the replica clock also counts stalls.
@@ -28,6 +30,9 @@ public final class AdmissionController {
 
     private static final Response TOO_MANY_WAITING =
             new Response.Refused(Response.Code.BUSY, "Too many writes to large values are waiting.", 0);
+
+    private static final Response TOO_MANY_THROTTLED =
+            new Response.Refused(Response.Code.BUSY, "Writes are slowed until a background job has caught up.", 0);
 
     /** How often waiting requests are checked, because flushes and sockets free memory without waking the loop. */
     static final long POLL_INTERVAL_MS = 2;
@@ -43,12 +48,14 @@ public final class AdmissionController {
     private final LongPredicate hasLogCapacity;
     private final Supplier<WritePressure> writePressure;
     private final ObjLongConsumer<PendingRequest> writeHandler;
+    private final JobProgressMonitor jobs;
+    private final ArrayDeque<ThrottledWrite> throttledWrites = new ArrayDeque<>();
     private final ArrayDeque<WaitingWrite> cheapWrites = new ArrayDeque<>();
     private final ArrayDeque<WaitingWrite> expensiveWrites = new ArrayDeque<>();
     private final Set<InFlightWrite> inFlight = new LinkedHashSet<>();
     private long inFlightBytes;
 
-    /** The size of the small but expensive writes that are waiting. They hold memory that small requests need. */
+    /** The size of the small writes that wait for the window or a job. They hold memory that small requests need. */
     private long waitingSmallBytes;
 
     /** The time from the start of an expensive write to its response. */
@@ -62,9 +69,11 @@ public final class AdmissionController {
     /**
      * A write that has not been started yet.
      *
-     * @param smallBytes the memory for small requests that the write holds although it is expensive, or 0
+     * @param smallBytes the memory for small requests that the write holds for a long time, or 0
      */
     private record WaitingWrite(PendingRequest pending, long readBytes, long smallBytes, long arrivalMs) {}
+
+    private record ThrottledWrite(WaitingWrite write, Writers origin) {}
 
     /** An expensive write that has been started. It passes the response on to the client. */
     private final class InFlightWrite implements PendingRequest.ResponseSink {
@@ -114,12 +123,14 @@ public final class AdmissionController {
      */
     public AdmissionController(
             CoreLimits limits,
+            JobProgressMonitor jobs,
             LongPredicate hasLogCapacity,
             Supplier<WritePressure> writePressure,
             ObjLongConsumer<PendingRequest> writeHandler) {
         this.windowBytes = limits.writeWindowBytes();
         this.smallWriteBytes = limits.smallWriteBytes();
         this.maxWaitingSmallBytes = limits.maxWaitingSmallWriteBytes();
+        this.jobs = jobs;
         this.hasLogCapacity = hasLogCapacity;
         this.writePressure = writePressure;
         this.writeHandler = writeHandler;
@@ -133,8 +144,36 @@ public final class AdmissionController {
      * Passes a write to the handler, at once if possible and otherwise in a later iteration.
      *
      * @param readBytes the size of the stored values that the write reads
+     * @param origin the group and shard of the write
      */
-    public void submit(PendingRequest pending, long readBytes) {
+    public void submit(PendingRequest pending, long readBytes, Writers origin) {
+        if (jobs.tryAdmitWrite(origin, pending.bytes())) {
+            startOrQueue(pending, readBytes);
+            return;
+        }
+        long smallBytes = pending.request().payloadBytes() <= smallWriteBytes ? pending.bytes() : 0;
+        if (waitingSmallBytes + smallBytes > maxWaitingSmallBytes) {
+            pending.respond(TOO_MANY_THROTTLED);
+            return;
+        }
+        waitingSmallBytes += smallBytes;
+        throttledWrites.add(new ThrottledWrite(new WaitingWrite(pending, readBytes, smallBytes, nowMs), origin));
+    }
+
+    /** Returns whether a throttled write has been rejected or passed on. */
+    private boolean tryRelease(ThrottledWrite throttled) {
+        WaitingWrite write = throttled.write;
+        if (rejectIfTooLate(write)) {
+            return true;
+        } else if (!jobs.tryAdmitWrite(throttled.origin, write.pending.bytes())) {
+            return false;
+        }
+        waitingSmallBytes -= write.smallBytes;
+        startOrQueue(write.pending, write.readBytes);
+        return true;
+    }
+
+    private void startOrQueue(PendingRequest pending, long readBytes) {
         long payloadBytes = pending.request().payloadBytes();
         boolean isCheap = payloadBytes + readBytes <= smallWriteBytes;
         if (isCheap && cheapWrites.isEmpty() && fitsLogs(pending)) {
@@ -156,6 +195,9 @@ public final class AdmissionController {
     public void startWaitingWrites() {
         Invariant.check(!inFlight.isEmpty() || inFlightBytes == 0, "the write window holds bytes but no writes");
         hasWindowMoved = false;
+        if (!throttledWrites.isEmpty()) {
+            throttledWrites.removeIf(this::tryRelease);
+        }
         if (cheapWrites.isEmpty() && expensiveWrites.isEmpty()) {
             return;
         }
@@ -212,7 +254,7 @@ public final class AdmissionController {
 
     /** Returns the time at which {@link #startWaitingWrites} should be called next. */
     public long nextDeadlineMs() {
-        if (cheapWrites.isEmpty() && expensiveWrites.isEmpty()) {
+        if (cheapWrites.isEmpty() && expensiveWrites.isEmpty() && throttledWrites.isEmpty()) {
             return Long.MAX_VALUE;
         }
         return hasWindowMoved ? nowMs : nowMs + POLL_INTERVAL_MS;
@@ -222,6 +264,8 @@ public final class AdmissionController {
     public void stop(Consumer<PendingRequest> reject) {
         cheapWrites.forEach(write -> reject.accept(write.pending));
         expensiveWrites.forEach(write -> reject.accept(write.pending));
+        throttledWrites.forEach(throttled -> reject.accept(throttled.write.pending));
+        throttledWrites.clear();
         cheapWrites.clear();
         expensiveWrites.clear();
     }

@@ -12,6 +12,7 @@ import java.util.function.LongSupplier;
  *     The clients' own work counts too, so the share shrinks as their load grows.
  * <li>If no slice has started for {@link #MAX_WAIT_MS}, all slices start at once for {@link #OPEN_MS}. Under overload, the
  *     jobs therefore still run for a fifth of the time.
+ * <li>A job that falls behind the clients does not wait at all. See {@link JobProgressMonitor}.
  * </ul>
  *
  * <p>Only the node's event loop thread uses this class.
@@ -36,6 +37,7 @@ public final class BackgroundBudget {
 
     private final LongSupplier clientOperations;
     private final TurnQueue turns = new TurnQueue();
+    private final JobProgressMonitor progress = new JobProgressMonitor();
 
     private long seenOperations;
     private long lastCheckMs = Long.MIN_VALUE / 2;
@@ -57,6 +59,7 @@ public final class BackgroundBudget {
     /** Begins an iteration of the event loop, before its input is handled. */
     public void beginIteration(long idleNs, long newNowMs) {
         nowMs = newNowMs;
+        progress.beginIteration(nowMs);
         // A little credit compensates for the resolution of the loop's timer.
         debtNs = Math.max(-NS_PER_MS, debtNs - idleNs);
         if (nowMs - lastCheckMs >= CLIENT_IDLE_MS / 10) {
@@ -94,7 +97,7 @@ public final class BackgroundBudget {
      * @param job a value that identifies the job
      */
     public boolean tryStartSlice(Object job) {
-        if (isOpen()) {
+        if (isOpen() || progress.isLagging(job)) {
             return true;
         }
         waitStartMs = turns.isEmpty() ? nowMs : waitStartMs;
@@ -104,6 +107,10 @@ public final class BackgroundBudget {
         isTurnFree = false;
         waitStartMs = nowMs;
         return true;
+    }
+
+    public JobProgressMonitor progress() {
+        return progress;
     }
 
     public boolean hasWaitingJobs() {

@@ -29,8 +29,8 @@ public final class CopyPacer {
     /** The longest time for which one piece holds up the other copies. */
     private static final int MAX_TURN_MS = 1_000;
 
-    /** The interval between the measurements of a local link. Each one wakes both event loops twice. */
-    private static final int LOCAL_MEASUREMENT_INTERVAL_MS = 100;
+    /** The interval between the measurements of a link that limits nothing. Each one wakes both event loops twice. */
+    private static final int MEASUREMENT_INTERVAL_MS = 100;
 
     private static final int RETRY_MS = 10;
 
@@ -59,7 +59,12 @@ public final class CopyPacer {
         final LinkEstimate estimate = new LinkEstimate();
         final ArrayDeque<Measurement> measurements = new ArrayDeque<>();
         long usedMs;
-        long measuredMs;
+        long measuredMs = Long.MIN_VALUE / 2;
+
+        /** The last time at which a copy used the link, or new entries had to wait for it. */
+        long neededMs = Long.MIN_VALUE / 2;
+
+        long saturatedMs = Long.MIN_VALUE / 2;
     }
 
     private final ControlMessageSender sender;
@@ -118,6 +123,7 @@ public final class CopyPacer {
     private LinkEstimate use(int to) {
         Link link = links.computeIfAbsent(to, id -> new Link());
         link.usedMs = nowMs;
+        link.neededMs = nowMs;
         return link.estimate;
     }
 
@@ -136,6 +142,30 @@ public final class CopyPacer {
     /** Returns the size that a piece should have for a round trip, if the links are wide enough. */
     public static int bytesForDistance(long roundTripMs, int usualBytes, long maxBytes) {
         return (int) Math.max(usualBytes, Math.min(maxBytes, roundTripMs * MAX_BYTES_PER_ROUND_TRIP_MS));
+    }
+
+    /** Returns the limit on the new entries in flight to a peer. */
+    long windowBytes(int to) {
+        Link link = links.get(to);
+        if (link == null) {
+            return answersPings.test(to) ? LinkEstimate.FIRST_PIECE_BYTES : Long.MAX_VALUE;
+        }
+        return answersPings.test(to) ? link.estimate.windowBytes() : Long.MAX_VALUE;
+    }
+
+    /** Records that new entries wait for a link, which is then measured with every message. */
+    void onWindowFull(int to) {
+        LinkEstimate estimate = use(to);
+        if (estimate.isSaturated() && nowMs - links.get(to).saturatedMs < IDLE_MS) {
+            onLinkFull.onLinkFull(to, estimate.transmissionMs(estimate.windowBytes()));
+        }
+    }
+
+    /** Returns whether the link to a peer is the only recently saturated one, so that the cause lies at that peer. */
+    public boolean isOnlySaturatedLink(int to) {
+        return links.containsKey(to)
+                && links.entrySet().stream()
+                        .allMatch(each -> (nowMs - each.getValue().saturatedMs < IDLE_MS) == (each.getKey() == to));
     }
 
     // --- Turns ---
@@ -183,9 +213,12 @@ public final class CopyPacer {
         return sender;
     }
 
-    /** Returns whether a copy has recently used the link to a peer, so that its messages are worth measuring. */
-    public boolean isCopyingTo(int to) {
-        return !links.isEmpty() && links.containsKey(to);
+    /** Returns whether a message should be passed to {@link #sendAndMeasure}. Large messages start the measurements. */
+    public boolean shouldMeasure(int to, long bytes) {
+        if (bytes >= LinkEstimate.FIRST_PIECE_BYTES / 2 && answersPings.test(to)) {
+            links.computeIfAbsent(to, id -> new Link()).usedMs = nowMs;
+        }
+        return bytes >= MIN_MEASURED_BYTES && links.containsKey(to);
     }
 
     /** Sends a message of the given size, and measures the link with it if it is large enough. */
@@ -197,7 +230,8 @@ public final class CopyPacer {
         if (link == null
                 || bytes < MIN_MEASURED_BYTES
                 || link.measurements.size() >= MAX_MEASUREMENTS_PER_LINK
-                || link.estimate.isLocal() && nowMs - link.measuredMs < LOCAL_MEASUREMENT_INTERVAL_MS) {
+                || (link.estimate.isLocal() || nowMs - link.neededMs > MEASUREMENT_INTERVAL_MS)
+                        && nowMs - link.measuredMs < MEASUREMENT_INTERVAL_MS) {
             send.run();
             return;
         }
@@ -227,6 +261,7 @@ public final class CopyPacer {
         } else if (link.measurements.remove().roundTripMs >= 0) {
             link.estimate.record(
                     measurement.bytes, Math.max(0, elapsedMs - measurement.roundTripMs), measurement.roundTripMs);
+            link.saturatedMs = link.estimate.isSaturated() ? nowMs : link.saturatedMs;
             if (id >= firstIdOfTurn && ++repliesOfTurn == nextId - firstIdOfTurn) {
                 nextTurnMs = nowMs;
             }

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 /** The measured rate and round trip of the link to one peer, and the size of the pieces that suit it. */
 final class LinkEstimate {
     static final int MIN_PIECE_BYTES = 2 << 10;
-    private static final int FIRST_PIECE_BYTES = 8 << 10;
+    static final int FIRST_PIECE_BYTES = 8 << 10;
 
     /** The rate that is assumed until one has been measured, which is 1 Mbit/s. */
     static final int ASSUMED_BYTES_PER_MS = 125;
@@ -30,9 +30,14 @@ final class LinkEstimate {
     /** The largest segment that TCP passes to a network interface or a traffic shaper. */
     private static final int MAX_SEGMENT_BYTES = 64 << 10;
 
+    /** The number of samples without a long gap after which such a gap no longer limits the window. */
+    private static final int MAX_SAMPLES_AFTER_GAP = 8;
+
     private record Sample(long bytes, long ms) {}
 
     private @Nullable Sample best;
+    private @Nullable Sample lastLongGap;
+    private long lastLongGapCount;
     private long sampleCount;
     private int slowerSamples;
     private long limitedSamples;
@@ -47,6 +52,10 @@ final class LinkEstimate {
         // A long first round trip may be a queue, in which case several large values would delay the heartbeats.
         boolean isOversized = bytes > Math.max(2 * FIRST_PIECE_BYTES, 3L * pieceBytes(1) / 2);
         long distanceMs = ++sampleCount <= CAUTIOUS_SAMPLES && isOversized ? 0 : roundTripMs;
+        if (transmissionMs >= MIN_PIECE_MS / 2) {
+            lastLongGap = new Sample(bytes, transmissionMs);
+            lastLongGapCount = sampleCount;
+        }
         // TCP may send both pings in one segment with the piece. The transmission then appears as a longer round trip.
         Sample atMost = new Sample(bytes, transmissionMs + sampledRoundTripMs - distanceMs);
         boolean mayBeTransmission = atMost.ms > MAX_FAST_MS && atMost.ms <= bytes / MIN_BYTES_PER_MS;
@@ -78,6 +87,17 @@ final class LinkEstimate {
         long provenBytes = Math.max(FIRST_PIECE_BYTES, sample.bytes * (pieceMs() > MIN_PIECE_MS ? 4 : 2));
         long fittingBytes = sample.bytes * pieceMs() / Math.max(1, sample.ms * recipients);
         return (int) Math.max(MIN_PIECE_BYTES, Math.min(provenBytes, fittingBytes));
+    }
+
+    /**
+     * Returns the bytes in flight below which another piece may follow. A recent long gap counts more than the best sample,
+     * because the gap vanishes whenever both replies queue on the peer's uplink.
+     */
+    long windowBytes() {
+        if (lastLongGap != null && sampleCount - lastLongGapCount < MAX_SAMPLES_AFTER_GAP) {
+            return Math.min(pieceBytes(1), pieceBytes(lastLongGap, 1));
+        }
+        return isLocal() ? Long.MAX_VALUE : pieceBytes(1);
     }
 
     long transmissionMs(long bytes) {

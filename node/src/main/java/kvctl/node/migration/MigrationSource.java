@@ -40,6 +40,7 @@ final class MigrationSource {
     private final MigrationProposalTracker proposals;
     private final MigrationPhaseGate gate;
     private final CopyPacer pacer;
+    private final MigrationProgressReporter progressReporter;
     private final Map<Integer, ControlMessage.ShardChunkLimit> limitByTargetGroup = new TreeMap<>();
     private final Map<StepId, DeferredPull> deferredPulls = new TreeMap<>();
     private final Map<StepId, CatchUpProgress> progress = new TreeMap<>();
@@ -100,6 +101,7 @@ final class MigrationSource {
         this.proposals = proposals;
         this.gate = new MigrationPhaseGate(map, proposals);
         this.pacer = pacer;
+        this.progressReporter = new MigrationProgressReporter(pacer.budget().progress(), map);
     }
 
     private boolean isLeaderOf(int groupId) {
@@ -129,6 +131,7 @@ final class MigrationSource {
             ShardState state = machine.shardState(pull.shardId());
             frozen = state.status() == ShardState.Status.FROZEN && state.configNumber() == pull.number();
             chunk = machine.readMigrationChunk(pull.shardId(), pull.number(), pull.cursor(), chooseChunkBytes(pull));
+            progressReporter.report(step, chunk, leaderId == nodeId);
             if (leaderId == nodeId) {
                 proposeNextStep(pull, state, chunk);
             } else if (leaderId != 0 && leaderId != from && from == pull.askerId() && !frozen) {

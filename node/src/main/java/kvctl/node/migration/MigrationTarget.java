@@ -274,6 +274,7 @@ final class MigrationTarget {
             proposals.scheduleWakeUp(transfer.nextMs);
             return;
         }
+        new MigrationProgressReporter(pacer.budget().progress(), () -> current).report(step, chunk, false);
         throttleNextPull(step.groupId(), chunk);
         proposeInstallChunk(step, transfer, chunk, current.shardGroups()[step.shardId()]);
     }

@@ -24,7 +24,7 @@ final class CapacityChecker {
     private static final int STEP_MS = 250;
 
     /** This exceeds the time after which an optional move can follow an election or another move. */
-    private static final int QUIET_MS = 14_000;
+    private static final int QUIET_MS = 16_000;
 
     private static final int TIMEOUT_MS = 120_000;
 

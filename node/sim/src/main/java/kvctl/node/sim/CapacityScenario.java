@@ -50,7 +50,7 @@ record CapacityScenario(
         int maxValueBytes = bytesPerS / 1000 * MAX_VALUE_MS / (replicas - 1);
         int clients = picker.pickOneOf(2, 4, 8);
         int valueBytes = isLoad
-                ? maxValueBytes / clients / picker.pickOneOf(2, 3)
+                ? maxValueBytes / (job == Job.READS ? clients : 1) / picker.pickOneOf(2, 3)
                 : Math.min(maxValueBytes, picker.pickOneOf(500, 2_000, 10_000, 100_000));
         return new CapacityScenario(
                 job,

@@ -138,6 +138,16 @@ public final class SimServer extends SimProcess {
     private int diskLossCount;
     private long diskMeanUs = 300;
     private long minSyncMs;
+    private long loopNsPerByte;
+
+    /** The bytes that the node has received, and the sum of those and the sent ones that the loop has been charged for. */
+    private long receivedBytes;
+
+    private long chargedBytes;
+
+    /** The time that the current iteration has worked, which passes after the iteration. */
+    private long workUs;
+
     private long placementIntervalMs;
     private long latencyRoundMs;
     private PlacementLog placementLog = message -> {};
@@ -205,6 +215,12 @@ public final class SimServer extends SimProcess {
     /** Makes each sync take at least the given time. */
     void setMinSyncMs(long ms) {
         minSyncMs = ms;
+    }
+
+    /** Makes the event loop spend time on each byte that the node sends or receives, so that a load can saturate it. */
+    void setLoopNsPerByte(long ns) {
+        loopNsPerByte = ns;
+        chargedBytes = receivedBytes + uplink().sentBytes();
     }
 
     /** Makes this node act as if one of its peers ran a release with the given protocol version. */
@@ -362,6 +378,7 @@ public final class SimServer extends SimProcess {
         core = null;
         storage = null;
         saving = false;
+        workUs = 0;
         outbox.clear();
         listener.onCrashed(this, disk.pendingTaskCount());
         disk.crashAndLoseUnsyncedWrites(rng);
@@ -373,6 +390,7 @@ public final class SimServer extends SimProcess {
 
     void receive(int from, PeerPacket envelope) {
         if (isUp() && !faults.faultRegistry().isLinkCutFrom(from)) {
+            receivedBytes += envelope.bytes().length;
             inbox.offer(List.of(envelope.decode(from)));
             wakeForInput();
         }
@@ -400,6 +418,7 @@ public final class SimServer extends SimProcess {
                             core().replicaDiagnostics(nowMs()),
                             eventLog.eventsAfter(get.after())))));
         } else if (inbox.offer(pending)) {
+            receivedBytes += pending.bytes();
             wakeForInput();
         } else {
             pending.respond(INBOX_FULL);
@@ -528,6 +547,18 @@ public final class SimServer extends SimProcess {
     private void finishIteration() {
         markIdle();
         driver.finish();
+        if (workUs == 0) {
+            sleep();
+        } else {
+            awaitDisk(workUs, () -> {}, () -> {
+                markIdle();
+                sleep();
+            });
+            workUs = 0;
+        }
+    }
+
+    private void sleep() {
         long sleepMs = driver.planSleepMs();
         sleepUntil(nowMs() + (inbox.hasInput() ? 0 : sleepMs));
     }
@@ -536,7 +567,7 @@ public final class SimServer extends SimProcess {
     private final class SimulatedEnvironment implements IterationDriver.Environment {
         @Override
         public long realTimeMs() {
-            return nowMs();
+            return nowMs() + workUs / 1000;
         }
 
         @Override
@@ -570,6 +601,9 @@ public final class SimServer extends SimProcess {
             if (phase == IterationDriver.Phase.RECEIVED) {
                 processInputs(nowMs);
             } else if (phase == IterationDriver.Phase.RESPONDED) {
+                long trafficBytes = receivedBytes + uplink().sentBytes();
+                workUs = (trafficBytes - chargedBytes) * loopNsPerByte / 1000;
+                chargedBytes = trafficBytes;
                 // Check the cluster's invariants before a later step can crash this node, because peers are about to
                 // act on
                 // the messages just sent.

@@ -389,8 +389,20 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
         }
 
         private void sendResponse(long correlationId, Response response) {
-            int valueBytes = response instanceof Response.Value found ? found.value().length : 0;
-            sendToClient(FRAME_BYTES + valueBytes, () -> listener.answered(correlationId, response));
+            sendToClient(FRAME_BYTES + valueBytes(response), () -> listener.answered(correlationId, response));
+        }
+
+        private static int valueBytes(Response response) {
+            if (response instanceof Response.Relaxed relaxed) {
+                return valueBytes(relaxed.answer());
+            } else if (response instanceof Response.ViewPage view) {
+                return valueBytes(view.page());
+            } else if (response instanceof Response.Page page) {
+                return page.rows().stream().mapToInt(row -> row.value().length).sum();
+            } else if (response instanceof Response.MergedPage page) {
+                return page.rows().stream().mapToInt(row -> row.value().length).sum();
+            }
+            return response instanceof Response.Value found ? found.value().length : 0;
         }
 
         private void sendToClient(Runnable arrival) {

@@ -9,6 +9,7 @@ import kvctl.sim.Simulation;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests copies and leaders on links with a limited rate. Every tenth seed of the cluster simulator adds a random case. */
 class CapacityTest {
@@ -26,6 +27,12 @@ class CapacityTest {
     @EnumSource(names = {"SNAPSHOT", "LOG_CATCH_UP", "MIGRATION"})
     void A14_copiesOfLargeValuesTakeTurns(Job job) {
         run(new CapacityScenario(job, List.of(0, 0, 0, 0), 3, 0, 0, 250_000, 50_000, 0));
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 3})
+    void A14_heartbeatsDoNotQueueBehindTheEntriesOfManyClients(int groups) {
+        run(new CapacityScenario(Job.WRITES, List.of(0, 0, 0, 0), groups, 0, 0, 250_000, 40_000, 32));
     }
 
     /** A node of the smaller site seems better than the loaded leader, and the old leader then seems better again. */

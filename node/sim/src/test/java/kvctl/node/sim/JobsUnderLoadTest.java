@@ -1,0 +1,260 @@
+package kvctl.node.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import kvctl.client.KvClient;
+import kvctl.node.kv.KvStateMachine;
+import kvctl.node.migration.MigrationLimits;
+import kvctl.node.placement.PlacementManager;
+import kvctl.node.sim.SustainedLoad.Kind;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Change;
+import kvctl.protocol.Response;
+import kvctl.protocol.Shards;
+import kvctl.raft.RaftStatus;
+import kvctl.sim.Simulation;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Runs each background job during a load that saturates the nodes until the job has finished (HAZARDS A15). The event
+ * loops are charged for their traffic, so the job and the clients compete for them.
+ */
+@Tag("ci")
+final class JobsUnderLoadTest {
+    private static final int SHARDS = 2;
+    private static final int LOG_BYTES = 1 << 20;
+    private static final int WARM_UP_MS = 2_000;
+    private static final int STEP_MS = 10;
+    private static final int CLIENT_TIMEOUT_MS = 15_000;
+
+    /** A migration copies about 1 MB per second here, and the rows that were inserted meanwhile are copied twice. */
+    private static final int MAX_JOB_MS = 60_000;
+
+    private static final int MAX_ELECTIONS = 2;
+
+    /** The space that a node may use besides the keys, for its log and for what a job retains. */
+    private static final long MAX_EXTRA_DISK_BYTES = 64 << 20;
+
+    /** A saturated node handles 10 MB of traffic per second, which keeps the simulated data small. */
+    private static final long LOOP_NS_PER_BYTE = 100;
+
+    /** A narrow uplink carries this much less than the loop handles. */
+    private static final int NARROWING = 4;
+
+    enum Job {
+        RETURNING_FOLLOWER,
+        NEW_REPLICA,
+        MIGRATION,
+        BACKUP,
+        EXPIRY
+    }
+
+    enum Fault {
+        NONE,
+        SLOW_SYNCS,
+        DISTANCE,
+        NARROW_UPLINKS
+    }
+
+    record Case(Job job, Kind load, Fault fault, boolean isOneShard) {}
+
+    private SimKvCluster cluster;
+    private KvClient client;
+    private SustainedLoad load;
+    private long peakDiskBytes;
+
+    private static Stream<Case> allCases() {
+        return Stream.of(Job.values())
+                .flatMap(job -> Stream.of(Kind.values())
+                        .flatMap(kind -> Stream.of(Fault.values())
+                                .flatMap(fault -> Stream.of(
+                                        new Case(job, kind, fault, false), new Case(job, kind, fault, true)))));
+    }
+
+    /** Returns a Latin square, in which each job, load and fault meets each other one. */
+    static Stream<Case> pairs() {
+        return allCases().filter(each -> {
+            int sum = each.job().ordinal() + each.load().ordinal();
+            return each.fault().ordinal() == sum % Fault.values().length
+                    && each.isOneShard()
+                            == (each.load().ordinal() % 2 == each.job().ordinal() / 2 % 2);
+        });
+    }
+
+    static Stream<Case> remainingCases() {
+        List<Case> pairs = pairs().toList();
+        return allCases().filter(each -> !pairs.contains(each));
+    }
+
+    @ParameterizedTest
+    @MethodSource("pairs")
+    void A15_jobFinishesWhileClientsKeepWorking(Case test) {
+        startCluster(test);
+        if (test.job() == Job.RETURNING_FOLLOWER) {
+            cluster.crashNode(findFollower());
+        }
+        load.start();
+        cluster.runFor(WARM_UP_MS);
+        long startTerm = leaderStatus().currentTerm();
+        long startMs = nowMs();
+        long startRequests = load.completedRequests();
+
+        BooleanSupplier isFinished = startJob(test.job());
+        do {
+            cluster.runFor(STEP_MS);
+            recordDiskUsage();
+            assertThat(load.failures()).isEmpty();
+            assertThat(nowMs() - startMs)
+                    .as("the time of the job in %s", cluster)
+                    .isLessThan(MAX_JOB_MS);
+        } while (!isFinished.getAsBoolean());
+        cluster.runFor(1_000);
+
+        assertThat(load.failures()).isEmpty();
+        assertThat(load.completedRequests()).isGreaterThan(startRequests);
+        assertThat(leaderStatus().currentTerm() - startTerm).as("elections").isLessThanOrEqualTo(MAX_ELECTIONS);
+        assertThat(peakDiskBytes).as("disk space besides the keys").isLessThan(MAX_EXTRA_DISK_BYTES);
+    }
+
+    @ParameterizedTest
+    @MethodSource("remainingCases")
+    @Tag("soak")
+    void everyCombinationFinishes(Case test) {
+        A15_jobFinishesWhileClientsKeepWorking(test);
+    }
+
+    private long nowMs() {
+        return cluster.simulation().nowUs() / 1000;
+    }
+
+    private void startCluster(Case test) {
+        Topology.Settings usual = Topology.Settings.DEFAULT;
+        Topology.Settings settings = new Topology.Settings(
+                usual.heapBytes(), usual.snapshotEntries(), LOG_BYTES, usual.heartbeatMs(), usual.electionMs(), true);
+        List<Topology.Group> groups =
+                List.of(new Topology.Group(1, "g1", List.of(1, 2, 3)), new Topology.Group(2, "g2", List.of(2, 3, 4)));
+        Topology topology = ClusterRunParameters.topology(SHARDS, 4, settings, groups, false);
+        cluster = new SimKvCluster(new Simulation(1), topology, MigrationLimits.DEFAULT, false)
+                .enableAutomaticPlacement(PlacementManager.POLL_INTERVAL_MS, message -> {})
+                .withClientTimeout(CLIENT_TIMEOUT_MS)
+                .startAllNodes();
+        client = cluster.newClient().kv();
+        reconfigure(new Change.Move(1, "g1"));
+        SimAdmin.awaitMigrations(cluster, MAX_JOB_MS);
+        load = new SustainedLoad(cluster, test.load(), test.isOneShard() ? "{one}" : "all");
+        preload(test.job() == Job.EXPIRY ? Duration.ofMillis(WARM_UP_MS) : null);
+        for (SimServer server : cluster.servers()) {
+            server.setLoopNsPerByte(LOOP_NS_PER_BYTE);
+            switch (test.fault()) {
+                case NONE -> {}
+                case SLOW_SYNCS -> server.setMinSyncMs(10);
+                case DISTANCE -> cluster.network().setPropagationDelayUs(15_000);
+                case NARROW_UPLINKS -> server.uplink().setRate(1_000_000_000 / LOOP_NS_PER_BYTE / NARROWING);
+            }
+        }
+    }
+
+    private void preload(Duration ttl) {
+        byte[] value = new byte[SustainedLoad.VALUE_BYTES];
+        cluster.await(
+                CompletableFuture.allOf(IntStream.range(0, SustainedLoad.PRELOADED_KEYS)
+                        .mapToObj(load::key)
+                        .map(key -> ttl == null ? client.putAsync(key, value) : client.putAsync(key, value, ttl))
+                        .toArray(CompletableFuture<?>[]::new)),
+                CLIENT_TIMEOUT_MS);
+    }
+
+    private void recordDiskUsage() {
+        for (SimServer server : cluster.servers()) {
+            if (server.storage() != null) {
+                // A node may hold a shard for two groups during a migration.
+                peakDiskBytes =
+                        Math.max(peakDiskBytes, server.storage().diskUsage().bytes() - 2 * load.insertedBytes());
+            }
+        }
+    }
+
+    private SimServer leader() {
+        cluster.await("a leader", () -> cluster.leaderId(1) != 0, CLIENT_TIMEOUT_MS);
+        return cluster.server(cluster.leaderId(1));
+    }
+
+    private RaftStatus leaderStatus() {
+        return leader().core().raftStatus(1);
+    }
+
+    private KvStateMachine leaderStateMachine() {
+        return leader().core().stateMachine(1);
+    }
+
+    private int findFollower() {
+        return leader().nodeId() == 3 ? 2 : 3;
+    }
+
+    /** Starts a job, and returns the test of whether it has finished. */
+    private BooleanSupplier startJob(Job job) {
+        return switch (job) {
+            case RETURNING_FOLLOWER -> restartFollower();
+            case NEW_REPLICA -> {
+                reconfigure(new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 3, 4)))));
+                yield () -> leaderStatus().members().voterNodeIds().contains(4);
+            }
+            case MIGRATION -> moveShard();
+            case BACKUP -> {
+                List<CompletableFuture<?>> shards = new ArrayList<>();
+                IntStream.range(0, SHARDS).forEach(shard -> shards.add(readPages(shard, 0, 0, new byte[0])));
+                yield () -> shards.stream().allMatch(shard -> shard.isDone() && shard.join() == null);
+            }
+            case EXPIRY -> {
+                cluster.runFor(WARM_UP_MS);
+                yield () -> !leaderStateMachine().shardClocks().hasExpiredRows();
+            }
+        };
+    }
+
+    private void reconfigure(Change change) {
+        SimAdmin.reconfigure(cluster, change, CLIENT_TIMEOUT_MS);
+    }
+
+    /** The follower has caught up once it has applied what was committed half a second earlier. */
+    private BooleanSupplier restartFollower() {
+        SimServer follower = cluster.servers().stream()
+                .filter(server -> !server.isUp())
+                .findFirst()
+                .orElseThrow();
+        cluster.startNode(follower.nodeId());
+        return () -> {
+            long committed = leaderStatus().commitIndex();
+            cluster.runFor(500);
+            return follower.core().raftStatus(1).lastApplied() >= committed;
+        };
+    }
+
+    /** The move has finished once the source has deleted the shard. */
+    private BooleanSupplier moveShard() {
+        int shard = Shards.forKey(load.key(0), SHARDS);
+        reconfigure(new Change.Move(shard, "g2"));
+        return () -> leaderStateMachine().shardStates().stream().noneMatch(state -> state.shardId() == shard);
+    }
+
+    private CompletableFuture<Void> readPages(int shard, int nodeId, long viewId, byte[] from) {
+        return client.admin().snapshotPageAsync(shard, nodeId, viewId, from).thenCompose(result -> {
+            Response.ViewPage view = (Response.ViewPage) result.response();
+            if (!view.page().more()) {
+                return CompletableFuture.completedFuture(null);
+            }
+            byte[] last = view.page().rows().get(view.page().rows().size() - 1).key();
+            return readPages(shard, result.nodeId(), view.viewId(), Arrays.copyOf(last, last.length + 1));
+        });
+    }
+}

@@ -1,0 +1,34 @@
+package kvctl.node.migration;
+
+import java.util.function.Supplier;
+import kvctl.node.flow.JobProgressMonitor;
+import kvctl.node.flow.JobProgressMonitor.Progress;
+import kvctl.node.flow.JobProgressMonitor.Writers;
+import kvctl.node.kv.MigrationWork;
+import kvctl.node.kv.command.ShardChunk;
+import kvctl.node.migration.MigrationProposalTracker.StepId;
+import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
+
+/** Reports the chunks of migrations to the {@link JobProgressMonitor}, unless a user has slowed migrations on purpose. */
+record MigrationProgressReporter(JobProgressMonitor monitor, Supplier<ShardMap> map) {
+    /**
+     * Reports a chunk that this node has read or received.
+     *
+     * @param isSourceLeader whether this node admits the writes to the shard
+     */
+    void report(StepId step, @Nullable ShardChunk chunk, boolean isSourceLeader) {
+        MigrationWork work = MigrationSource.chunkMakesNoProgress(chunk) ? null : MigrationWork.of(chunk);
+        ShardMap.Steering steering = map.get().steering();
+        if (work == null || steering.paused() || steering.phaseDelayMs() > 0) {
+            return;
+        }
+        // The throttle does not apply to the catch-up phase.
+        if (work.isCatchUp() || steering.bytesPerS() <= 0) {
+            monitor.report(
+                    step,
+                    new Progress(work.isCatchUp() ? 1 : 0, work.done(), work.total()),
+                    isSourceLeader ? new Writers(step.groupId(), step.shardId()) : null);
+        }
+    }
+}
