@@ -5,6 +5,7 @@ import java.util.List;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
+import kvctl.node.topology.TopologyException;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +34,12 @@ public final class LostDisks {
         if (lost.isEmpty()) {
             return null;
         }
-        Topology topology = InitialTopologyFactory.fromTopology(StoredTopology.read(dir));
+        Topology topology;
+        try {
+            topology = InitialTopologyFactory.fromTopology(StoredTopology.read(dir));
+        } catch (TopologyException e) {
+            return null; // The caller's usual hint leads to a command that reports the unreadable topology.
+        }
         boolean keepsMajorities = topology.shardMap().groups().stream()
                 .allMatch(group -> GroupDiagnosis.isMajority(
                         group,
