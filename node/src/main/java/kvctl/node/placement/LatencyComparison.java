@@ -27,7 +27,7 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer
     private static final int MIN_SLOW_BUSY_MS = 1_000;
 
     /** The number of pieces per full link that a message to another peer may have to wait for. */
-    private static final int MAX_QUEUED_PIECES = 2;
+    private static final int MAX_QUEUED_PIECES = 4;
 
     private static final int MIN_SLOWDOWN = 4;
 

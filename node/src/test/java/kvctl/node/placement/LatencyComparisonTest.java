@@ -28,7 +28,7 @@ final class LatencyComparisonTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"1, 40, 1000", "4, 40, 130", "4, 5000, 1000"})
+    @CsvSource({"1, 40, 1000", "4, 40, 210", "4, 5000, 1000"})
     void M18_fullLinkExcusesAnotherLinkOnlyByItsTransmissionTime(int fullLinkId, int transmissionMs, int thresholdMs) {
         for (int ms : List.of(thresholdMs - 1, thresholdMs)) {
             List<LinkLatency> links = List.of(new LinkLatency(2, ms, ms), new LinkLatency(3, 1, 1));

@@ -41,6 +41,12 @@ class CapacityTest {
         assertThat(ClusterSimulationRun.run(860).violation()).isNull();
     }
 
+    /** The leader's distant links are almost slow, and the pieces of the copy queue on the uplink that they share. */
+    @Test
+    void M18_copyDoesNotMoveALeaderBetweenTwoSites() {
+        assertThat(ClusterSimulationRun.run(910320).violation()).isNull();
+    }
+
     /** New small entries arrive faster than the old large ones are copied, so the lag grows although the copy gains. */
     @Test
     void M18_copyOfLargeEntriesDoesNotCountAsStalled() {
