@@ -35,7 +35,7 @@ record DiskLossPlan(
             layout("n1", "n1 n2 n3", "n4"),
             layout("n4", "n4", "n1 n2 n3"));
 
-    /** What happens to a node. */
+    /** The fault of a node. */
     enum Fate {
         SURVIVES,
         STAYS_DOWN,

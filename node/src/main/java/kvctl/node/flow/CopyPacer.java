@@ -146,11 +146,11 @@ public final class CopyPacer {
 
     /** Returns the limit on the new entries in flight to a peer. */
     long windowBytes(int to) {
-        Link link = links.get(to);
-        if (link == null) {
-            return answersPings.test(to) ? LinkEstimate.FIRST_PIECE_BYTES : Long.MAX_VALUE;
+        if (!answersPings.test(to)) {
+            return Long.MAX_VALUE;
         }
-        return answersPings.test(to) ? link.estimate.windowBytes() : Long.MAX_VALUE;
+        Link link = links.get(to);
+        return link == null ? LinkEstimate.FIRST_PIECE_BYTES : link.estimate.windowBytes();
     }
 
     /** Records that new entries wait for a link, which is then measured with every message. */

@@ -43,18 +43,19 @@ public final class ReplicationWindow {
      * @param ownBytesInFlight the group's own share, which limits it even while the follower does not respond
      */
     public int reserve(int groupId, int to, long ownBytesInFlight, int maxBytes) {
-        if (ownBytesInFlight >= pacer.windowBytes(to)) {
+        long windowBytes = pacer.windowBytes(to);
+        if (ownBytesInFlight >= windowBytes) {
             pacer.onWindowFull(to);
             return 0;
         }
-        boolean isOpen = isOpen(to);
+        boolean isOpen = bytesInFlightTo.applyAsLong(to) < windowBytes;
         if (!isOpen || waitingByPeer.containsKey(to)) {
             pacer.onWindowFull(to);
             if (!waitingByPeer.computeIfAbsent(to, id -> new TurnQueue()).tryTakeTurn(groupId, isOpen)) {
                 return 0;
             }
         }
-        return (int) Math.min(maxBytes, pacer.windowBytes(to));
+        return (int) Math.min(maxBytes, windowBytes);
     }
 
     /** Returns whether a waiting group could send now, so that the next iteration must not wait for input. */

@@ -63,7 +63,7 @@ final class LocalRecovery {
             return null;
         }
         if (topology.isInMemory() && (view == null || !hasKeys(view))) {
-            LocalNodeProcesses.killAll(dir); // A node that starts beside the others would wait for their data.
+            LocalNodeProcesses.killAll(dir); // A restarted node would wait for the data of running ones.
         } else if (hasLostDisks(view)) {
             shell.printInfo("The cluster has lost data since an interrupted recovery, whose files stay in "
                     + committed.finish().root() + ".");
