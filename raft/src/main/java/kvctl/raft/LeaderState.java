@@ -437,6 +437,24 @@ final class LeaderState {
         return index;
     }
 
+    /**
+     * Returns the highest index that has been sent to all followers that keep up and wait only for their link's window.
+     * Such a follower has missed nothing, so it should not need a snapshot (HAZARDS A14).
+     */
+    long lastIndexSentToFollowersThatKeepUp(long nowMs) {
+        long index = log.lastIndex();
+        for (FollowerProgress progress : followers) {
+            if (progress.mode == FollowerProgress.ReplicationMode.REPLICATE
+                    && !progress.isCatchingUp()
+                    && !progress.isInflightWindowFull(config.limits())
+                    && progress.nextIndex >= log.firstIndex()
+                    && progress.isKeepingUp(log.lastIndex(), nowMs, config)) {
+                index = Math.min(index, progress.nextIndex - 1);
+            }
+        }
+        return index;
+    }
+
     private boolean maybeStartSnapshotTransfer(FollowerProgress progress) {
         if (progress.nextIndex >= log.firstIndex()) {
             return false;

@@ -33,14 +33,25 @@ final class LogCompactionPolicy {
      *
      * @param targetBytes the size to which the log must shrink because the node's logs use too much memory
      * @param lastUnneededIndex supplies the index after which entries are not discarded because of their size alone
+     * @param lastSentIndex supplies the index after which entries are not discarded because of their number alone
      */
-    long lastCompactableIndex(long targetBytes, LongSupplier lastUnneededIndex) {
+    long lastCompactableIndex(long targetBytes, LongSupplier lastUnneededIndex, LongSupplier lastSentIndex) {
         long start = log.logStart().index();
         long lastApplied = machine.lastApplied();
         countAppliedCommands(start, Math.min(lastApplied, log.lastIndex()));
         if (appliedCommands > limits.snapshotEntries()) {
-            return lastIndexBeforeRetained(start, lastApplied, limits.snapshotBytes());
+            long wantedUpTo = lastIndexBeforeRetained(start, lastApplied, limits.snapshotBytes());
+            long sentUpTo = lastSentIndex.getAsLong();
+            return wantedUpTo <= sentUpTo
+                    ? wantedUpTo
+                    : Math.max(
+                            sentUpTo, lastIndexCompactableBySize(start, lastApplied, targetBytes, lastUnneededIndex));
         }
+        return lastIndexCompactableBySize(start, lastApplied, targetBytes, lastUnneededIndex);
+    }
+
+    private long lastIndexCompactableBySize(
+            long start, long lastApplied, long targetBytes, LongSupplier lastUnneededIndex) {
         long maxCopyBytes = limits.snapshotBytes() / BULK_COPY_DIVISOR;
         long maxBytes = bulkCopyBytes > maxCopyBytes ? maxCopyBytes : limits.snapshotBytes();
         long upTo = log.sizeBytes() > maxBytes ? lastIndexBeforeRetained(start, lastApplied, maxBytes) : start;

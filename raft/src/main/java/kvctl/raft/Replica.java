@@ -288,7 +288,8 @@ final class Replica {
                 targetBytes,
                 () -> raft.isLeader()
                         ? raft.leaderState().lastIndexOnFollowersThatKeepUp(mayWaitFor, nowMs)
-                        : Long.MAX_VALUE);
+                        : Long.MAX_VALUE,
+                () -> raft.isLeader() ? raft.leaderState().lastIndexSentToFollowersThatKeepUp(nowMs) : Long.MAX_VALUE);
         compactLog(upTo);
     }
 
