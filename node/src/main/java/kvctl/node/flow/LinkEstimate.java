@@ -52,7 +52,8 @@ final class LinkEstimate {
         // A long first round trip may be a queue, in which case several large values would delay the heartbeats.
         boolean isOversized = bytes > Math.max(2 * FIRST_PIECE_BYTES, 3L * pieceBytes(1) / 2);
         long distanceMs = ++sampleCount <= CAUTIOUS_SAMPLES && isOversized ? 0 : roundTripMs;
-        if (transmissionMs >= MIN_PIECE_MS / 2) {
+        boolean hasLongGap = transmissionMs >= MIN_PIECE_MS / 2;
+        if (hasLongGap) {
             lastLongGap = new Sample(bytes, transmissionMs);
             lastLongGapCount = sampleCount;
         }
@@ -63,7 +64,12 @@ final class LinkEstimate {
         limitedSamples = isLimited ? limitedSamples + 1 + bytes / (64 << 10) : 0;
         boolean mayBeOneSegment = bytes <= MAX_SEGMENT_BYTES && !isFast();
         long slowerMs = Math.max(transmissionMs, mayBeOneSegment ? Math.min(atMost.ms, 3 * pieceMs() / 2) : 0);
-        slowerSamples = atMost.ms < pieceMs() / 2 ? 0 : slowerSamples + (slowerMs < pieceMs() / 2 ? 0 : 1);
+        // A long gap counts by itself, because a message for several followers is only a fraction of a piece.
+        if (hasLongGap || slowerMs >= pieceMs() / 2) {
+            slowerSamples++;
+        } else if (atMost.ms < pieceMs() / 2) {
+            slowerSamples = 0;
+        }
         if (best == null || pieceBytes(atMost, 1) >= pieceBytes(best, 1)) {
             best = atMost;
             slowerSamples = 0;

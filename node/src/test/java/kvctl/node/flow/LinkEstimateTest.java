@@ -19,6 +19,16 @@ class LinkEstimateTest {
         assertThat(link.isSaturated()).isEqualTo(isSaturated);
     }
 
+    @Test
+    void A14_messagesSmallerThanAPieceCorrectASampleWithoutAGap() {
+        LinkEstimate link = new LinkEstimate();
+        link.record(10_000, 0, 120);
+        for (int i = 0; i < 3; i++) {
+            link.record(10_000, 40, 120);
+        }
+        assertThat(link.pieceBytes(4)).isEqualTo(6_250);
+    }
+
     /** Both replies can wait behind the peer's own data, and then arrive together. */
     @Test
     void A14_firstLargeValuesWithASmallGapDoNotProveALinkWide() {
