@@ -60,6 +60,7 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
 
     private final int nodeId;
     private final long timeoutMs;
+    private final int minTimeoutMs;
     private final MultiRaft raft;
     private final LeaderTracker leaders;
     private final DiskSpaceTracker diskSpace;
@@ -78,6 +79,7 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
     LeaderChallenger(LocalGroups groups, NodeCore.PeerTransport sender, NodeLoad load) {
         this.nodeId = groups.replicaManager().localNode().id();
         this.timeoutMs = groups.replicaManager().localNode().settings().electionMaxMs();
+        this.minTimeoutMs = groups.replicaManager().localNode().settings().electionMs();
         this.raft = groups.raft();
         this.leaders = groups.leaders();
         this.diskSpace = groups.replicaManager().diskWatermarks();
@@ -119,7 +121,7 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
     }
 
     private LeaderScore score(RaftStatus status, int leaderId, int candidateId) {
-        return LeaderScore.of(comparison, status, leaderId, candidateId, leaders::isSlow);
+        return LeaderScore.of(comparison, status, leaderId, candidateId, leaders::isSlow, minTimeoutMs);
     }
 
     private TakeoverBackoff backoffOf(int groupId) {
@@ -281,9 +283,14 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
     public Collection<Integer> peerIds() {
         Set<Integer> ids = new TreeSet<>();
         if (!hasOutdatedPeer()) {
-            raft.groupIds()
-                    .forEach(groupId ->
-                            ids.addAll(raft.replicaStatus(groupId).members().nodeIds()));
+            for (int groupId : raft.groupIds()) {
+                Collection<Integer> memberIds =
+                        raft.replicaStatus(groupId).members().nodeIds();
+                ShardMap.Group group = leaders.shardMap().group(groupId);
+                // A new replica learns the members only from its copy, which a slow link to the leader delays.
+                boolean isJoining = group != null && group.nodeIds().contains(nodeId) && !memberIds.contains(nodeId);
+                ids.addAll(isJoining ? group.nodeIds() : memberIds);
+            }
             ids.remove(nodeId);
         }
         return ids;

@@ -24,7 +24,7 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer
     static final int MIN_SLOW_MS = 50;
 
     /** The floor for a busy node or link. The node's own work makes it slow, and a successor would inherit that work. */
-    private static final int MIN_SLOW_BUSY_MS = 1_000;
+    static final int MIN_SLOW_BUSY_MS = 1_000;
 
     /** The number of pieces per full link that a message to another peer may have to wait for. */
     private static final int MAX_QUEUED_PIECES = 4;
@@ -95,6 +95,11 @@ public record LatencyComparison(Map<Integer, LatencyReport> reports, Set<Integer
     boolean isSlowerFor(int observerId, int nodeId, int alternativeId) {
         int floorMs = Math.max(floorMs(observerId, nodeId), floorMs(nodeId, observerId));
         return isMuchSlower(lowMs(observerId, nodeId), highMs(observerId, alternativeId), floorMs);
+    }
+
+    /** Returns whether a node's own traffic fills one of its links, and so may delay all of them. */
+    boolean hasFullLink(int nodeId) {
+        return reports.containsKey(nodeId) && !reports.get(nodeId).fullLinks().isEmpty();
     }
 
     /** Returns whether a node responds, and can vote and store entries in a group. */

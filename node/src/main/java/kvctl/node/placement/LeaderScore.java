@@ -29,23 +29,39 @@ public record LeaderScore(
     /** The smallest difference in the time to commit that counts against a candidate. */
     static final int MIN_DISTANCE_MS = 15;
 
-    /** Compares a candidate with a leader, given the nodes that are slow for all their peers. */
+    /**
+     * Compares a candidate with a leader.
+     *
+     * @param isSlow tests whether a node is slow for all its peers
+     * @param electionTimeoutMs the minimum election timeout
+     */
     public static LeaderScore of(
-            LatencyComparison links, RaftStatus group, int leaderId, int candidateId, IntPredicate isSlow) {
+            LatencyComparison links,
+            RaftStatus group,
+            int leaderId,
+            int candidateId,
+            IntPredicate isSlow,
+            int electionTimeoutMs) {
         Members members = group.members();
         List<Integer> otherIds = members.nodeIds().stream()
                 .filter(id -> id != leaderId && id != candidateId)
                 .toList();
+        // Any link seems faster than a broken one, even that of a candidate whose recent outages would cause elections.
         List<Integer> gainedIds = otherIds.stream()
                 .filter(id -> links.isSlowerFor(id, leaderId, candidateId))
+                .filter(id -> links.lowMs(id, leaderId) < Integer.MAX_VALUE
+                        || links.highMs(id, candidateId) < electionTimeoutMs)
                 .toList();
-        long lost = otherIds.stream()
-                .filter(id -> links.isSlowerFor(id, candidateId, leaderId))
-                .count();
         int leaderMs = gainedIds.stream()
                 .mapToInt(id -> links.lowMs(id, leaderId))
                 .min()
                 .orElse(0);
+        // A member's own copy can hide that the candidate is farther from it, which outweighs a gain in distance.
+        boolean isMinorGain = leaderMs > 0 && leaderMs < LatencyComparison.MIN_SLOW_BUSY_MS && !isSlow.test(leaderId);
+        long lost = otherIds.stream()
+                .filter(id -> links.isSlowerFor(id, candidateId, leaderId)
+                        || isMinorGain && links.hasFullLink(id) && !gainedIds.contains(id))
+                .count();
 
         long presentMs = commitMs(members, id -> links.lowMs(id, leaderId));
         boolean isSlower = commitMs(members, id -> links.lowMs(id, candidateId)) >= presentMs * 3 / 2 + MIN_DISTANCE_MS;
