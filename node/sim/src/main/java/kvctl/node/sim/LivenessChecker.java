@@ -12,13 +12,11 @@ import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import kvctl.client.KvClient;
 import kvctl.client.Watch;
-import kvctl.node.core.NodeCore;
 import kvctl.protocol.Change;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.raft.RaftStatus;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Checks that a healthy majority makes progress, whatever faults the other nodes have (HAZARDS M17). The phase begins
@@ -92,8 +90,7 @@ final class LivenessChecker {
         SimKvCluster.Client tunneled = newClientThatReachesOnly(nodeId);
         SimKvCluster.Client gateway = cluster.newColocatedClient(nodeId);
         // A group does not notice a fault on the link between its leader and a node that is not one of its members.
-        Predicate<ShardMap.Group> hasHealthyLeader =
-                group -> !minority.nodeIds().contains(cluster.leaderId(group.groupId()));
+        Predicate<ShardMap.Group> hasHealthyLeader = group -> !isLedByFaultyNode(group.groupId());
         // The old client is a forwarded client too if it cannot reach a group's leader.
         Predicate<ShardMap.Group> isTimed = group ->
                 !minority.hasWeakDrop() || !minority.hiddenNodeIds().contains(cluster.leaderId(group.groupId()));
@@ -126,6 +123,15 @@ final class LivenessChecker {
         return cluster.nodeIds().stream()
                 .filter(id -> !minority.nodeIds().contains(id))
                 .toList();
+    }
+
+    /** Returns whether a faulty node leads a group. A starved leader keeps its followers even while it is paused. */
+    private boolean isLedByFaultyNode(int groupId) {
+        int leaderId = cluster.leaderId(groupId);
+        return leaderId != 0
+                ? minority.nodeIds().contains(leaderId)
+                : findStatuses(healthyNodeIds(), groupId).stream()
+                        .anyMatch(status -> minority.nodeIds().contains(status.leaderId()));
     }
 
     private SimKvCluster.Client newClientThatReachesOnly(int nodeId) {
@@ -163,19 +169,21 @@ final class LivenessChecker {
             if (group.nodeIds().stream().filter(healthyIds::contains).count() < group.majority()) {
                 return false;
             }
-            // A group that is growing may have only learners on the healthy nodes.
+            List<RaftStatus> replicas = findStatuses(healthyIds, group.groupId());
+            long newestIndex =
+                    replicas.stream().mapToLong(RaftStatus::membersIndex).max().orElse(0);
             boolean hasVoter = false;
-            boolean hasReplica = false;
-            for (int id : healthyIds) {
-                RaftStatus status = findStatus(id, group.groupId());
-                boolean isVoter = status != null && status.members().hasVoterOnNode(id);
-                if (isVoter && !status.members().isQuorum(healthyIds::contains)) {
+            for (RaftStatus status : replicas) {
+                boolean isVoter = status.members().hasVoterOnNode(status.nodeId());
+                // The only healthy replica that knows the present voters may be one that they have replaced.
+                boolean isNewest = newestIndex > 0 && status.membersIndex() == newestIndex;
+                if ((isVoter || isNewest) && !status.members().isQuorum(healthyIds::contains)) {
                     return false;
                 }
-                hasReplica |= status != null;
                 hasVoter |= isVoter;
             }
-            if (hasReplica && !hasVoter) {
+            // A group that is growing may have only learners on the healthy nodes.
+            if (!replicas.isEmpty() && !hasVoter) {
                 return false;
             }
         }
@@ -192,9 +200,12 @@ final class LivenessChecker {
         return server.isUp() && server.core().load().isBusy();
     }
 
-    private @Nullable RaftStatus findStatus(int nodeId, int groupId) {
-        NodeCore core = cluster.server(nodeId).core();
-        return core.localGroupIds().contains(groupId) ? core.raftStatus(groupId) : null;
+    private List<RaftStatus> findStatuses(List<Integer> nodeIds, int groupId) {
+        return nodeIds.stream()
+                .map(cluster::server)
+                .filter(server -> server.isUp() && server.core().localGroupIds().contains(groupId))
+                .map(server -> server.core().raftStatus(groupId))
+                .toList();
     }
 
     /**
