@@ -14,7 +14,9 @@ import kvctl.node.sim.CapacityScenario.Job;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
+import kvctl.raft.RaftStatus;
 import kvctl.sim.Simulation;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks that a cluster does not mistake its own work for a fault (HAZARDS A14, M18). It runs a {@link CapacityScenario}
@@ -183,7 +185,9 @@ final class CapacityChecker {
                 .sum();
     }
 
+    /** Writes the data, and waits until all replicas have it, so that only the job's copy is measured. */
     private void fill() {
+        List<Long> before = terms();
         List<CompletableFuture<?>> puts = new ArrayList<>();
         int count = Math.min(MAX_COPY_BYTES, COPY_S * scenario.bytesPerS()) / scenario.valueBytes();
         for (int i = 0; i < count; i++) {
@@ -193,7 +197,37 @@ final class CapacityChecker {
             if (puts.size() == 64 || i == count - 1) {
                 puts.forEach(put -> cluster.await(put, TIMEOUT_MS));
                 puts.clear();
+                checkNoFollowerNeedsSnapshot(before);
             }
+        }
+        long startMs = nowMs();
+        while (!keyByGroup.keySet().stream().allMatch(this::hasReplicatedAllEntries)) {
+            check(nowMs() - startMs < TIMEOUT_MS, ClusterRule.LIVENESS, "a follower does not catch up");
+            cluster.runFor(STEP_MS);
+            checkNoFollowerNeedsSnapshot(before);
+        }
+    }
+
+    private @Nullable RaftStatus findLeaderStatus(int groupId) {
+        int leaderId = cluster.leaderId(groupId);
+        return leaderId == 0 ? null : cluster.server(leaderId).core().raftStatus(groupId);
+    }
+
+    private boolean hasReplicatedAllEntries(int groupId) {
+        RaftStatus leader = findLeaderStatus(groupId);
+        return leader != null && leader.peers().stream().allMatch(peer -> peer.matchIndex() == leader.lastLogIndex());
+    }
+
+    /** Checks the leaders of these terms. A later one may have discarded entries while it was a follower. */
+    private void checkNoFollowerNeedsSnapshot(List<Long> terms) {
+        for (int groupId : keyByGroup.keySet()) {
+            RaftStatus leader = findLeaderStatus(groupId);
+            check(
+                    leader == null
+                            || leader.currentTerm() != terms.get(groupId)
+                            || leader.peers().stream().allMatch(peer -> peer.nextIndex() >= leader.firstLogIndex()),
+                    ClusterRule.EFFICIENT_COPY,
+                    "a follower that was never absent needs a snapshot");
         }
     }
 
