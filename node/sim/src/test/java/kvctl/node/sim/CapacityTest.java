@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatNoException;
 
 import java.util.List;
+import java.util.SplittableRandom;
 import kvctl.node.sim.CapacityScenario.Job;
 import kvctl.sim.Simulation;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -15,6 +17,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CapacityTest {
     private static void run(CapacityScenario scenario) {
         assertThatNoException().isThrownBy(new CapacityChecker(new Simulation(1), scenario)::run);
+    }
+
+    private static void runGenerated(long seed) {
+        CapacityScenario scenario = CapacityScenario.generate(new SplittableRandom(seed));
+        assertThatNoException().isThrownBy(new CapacityChecker(new Simulation(seed), scenario)::run);
     }
 
     @ParameterizedTest
@@ -45,6 +52,39 @@ class CapacityTest {
     @Test
     void M18_copyDoesNotMoveALeaderBetweenTwoSites() {
         assertThat(ClusterSimulationRun.run(910320).violation()).isNull();
+    }
+
+    /** The windows of the distant followers are still small, while the leader's site commits and compacts the log. */
+    @Test
+    void A14_followerThatWaitsForItsWindowNeedsNoSnapshot() {
+        assertThat(ClusterSimulationRun.run(911030).violation()).isNull();
+    }
+
+    /** In the last case, the follower is so far from all its peers that it counts as slow. */
+    @ParameterizedTest
+    @ValueSource(longs = {509, 2216, 2464, 702})
+    @Tag("ci")
+    void A14_distantFollowerNeedsNoSnapshotAfterManySmallWrites(long seed) {
+        runGenerated(seed);
+    }
+
+    /** The leader's neighbour still sends a copy, which hides that it is far from the other site's candidate. */
+    @Test
+    void M18_copyOfAFollowerDoesNotMoveALeaderBetweenTwoSites() {
+        runGenerated(417);
+    }
+
+    /** One sample without a gap makes a link seem wide, and each later chunk is much smaller than such a link allows. */
+    @Test
+    void A14_chunksForFourFollowersCauseNoElection() {
+        runGenerated(591);
+    }
+
+    /** A leader moves while the data is written, so snapshots for the distant followers precede the measured copy. */
+    @Test
+    @Tag("ci")
+    void earlierSnapshotsDoNotCountTowardsACopy() {
+        runGenerated(380);
     }
 
     /** New small entries arrive faster than the old large ones are copied, so the lag grows although the copy gains. */

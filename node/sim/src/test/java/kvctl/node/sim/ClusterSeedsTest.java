@@ -148,6 +148,39 @@ class ClusterSeedsTest {
                 .isNull();
     }
 
+    /** In this seed, the only node that reaches both others keeps crashing. */
+    @Test
+    @Tag("ci")
+    void M18_nodeWithRecurringOutagesDoesNotTakeOverFromALeaderWithABrokenLink() {
+        assertThat(ClusterSimulationRun.run(910_662).violation()).isNull();
+    }
+
+    /** In this seed, the link from a new replica to its leader is delayed before the snapshot has arrived. */
+    @Test
+    @Tag("ci")
+    void M17_leaderThatIsSlowForANewReplicaIsReplaced() {
+        assertThat(runWithZones(920_093).violation()).isNull();
+    }
+
+    /** In this seed, a starved leader has a clogged link to a node outside its group. */
+    @Test
+    @Tag("ci")
+    void livenessRecognizesAStarvedLeaderWhileItIsPaused() {
+        assertThat(runWithZones(920_557).violation()).isNull();
+    }
+
+    /** In this seed, two of a group's three voters are faulty, and the third still has the previous membership. */
+    @Test
+    @Tag("ci")
+    void livenessRequiresAHealthyMajorityOfTheNewestVoters() {
+        assertThat(runWithZones(920_200).violation()).isNull();
+    }
+
+    private static SeedResult runWithZones(long seed) {
+        ClusterSize zones = new ClusterSize(0, 0, Placement.BALANCED, true);
+        return ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, zones), new FaultCoverage());
+    }
+
     @Test
     void sameSeedProducesSameRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
