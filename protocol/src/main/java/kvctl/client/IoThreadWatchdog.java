@@ -1,5 +1,8 @@
 package kvctl.client;
 
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
@@ -20,6 +23,11 @@ final class IoThreadWatchdog {
     /** The number of the event loop's current iteration, or {@link #IDLE} while it waits for I/O. */
     private volatile long iteration = IDLE;
 
+    /** The threads that the reporting thread wakes during a long iteration. */
+    private final Set<Thread> waiters = ConcurrentHashMap.newKeySet();
+
+    private volatile boolean isReporting;
+
     IoThreadWatchdog(Thread ioThread) {
         this.ioThread = ioThread;
     }
@@ -37,6 +45,9 @@ final class IoThreadWatchdog {
      * another thread for the request timeout, and at least five seconds, because that other thread may be the caller.
      */
     void awaitUnlessDeadlocked(ClientFuture<?> future, long requestTimeoutMs) {
+        if (isReporting && !future.isDone()) {
+            parkUntilDoneOrWoken(future);
+        }
         long previous = iteration;
         long blockedMs = 0;
         while (blockedMs < Math.max(MIN_DEADLOCK_MS, requestTimeoutMs) && !future.awaitCompletion(SAMPLE_INTERVAL_MS)) {
@@ -47,11 +58,30 @@ final class IoThreadWatchdog {
         }
     }
 
+    /** Waits without a timeout, because a kernel timer for every request costs several percent of the throughput. */
+    private void parkUntilDoneOrWoken(ClientFuture<?> future) {
+        Thread caller = Thread.currentThread();
+        waiters.add(caller);
+        future.whenComplete((result, failure) -> LockSupport.unpark(caller));
+        while (!future.isDone() && !caller.isInterrupted() && waiters.contains(caller)) {
+            LockSupport.park(this);
+        }
+        waiters.remove(caller);
+    }
+
+    private void wakeWaiters() {
+        for (Thread waiter : waiters) {
+            waiters.remove(waiter);
+            LockSupport.unpark(waiter);
+        }
+    }
+
     /** Starts a thread that reports the stack of each long iteration once, and ends with the I/O thread. */
     void startReporting(Consumer<StackTraceElement[]> listener) {
         Thread thread = new Thread(() -> reportLongIterations(listener), "kvctl-watchdog");
         thread.setDaemon(true);
         thread.start();
+        isReporting = true;
     }
 
     private void reportLongIterations(Consumer<StackTraceElement[]> listener) {
@@ -61,6 +91,9 @@ final class IoThreadWatchdog {
                 long previous = iteration;
                 ioThread.join(SAMPLE_INTERVAL_MS);
                 blockedMs = previous != IDLE && iteration == previous ? blockedMs + SAMPLE_INTERVAL_MS : 0;
+                if (blockedMs > 0) {
+                    wakeWaiters();
+                }
                 if (blockedMs == WARNING_DELAY_MS) {
                     listener.accept(ioThread.getStackTrace());
                 }
