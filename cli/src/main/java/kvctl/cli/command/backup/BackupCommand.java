@@ -123,8 +123,8 @@ public final class BackupCommand implements Callable<Integer> {
     }
 
     /**
-     * Renames the existing file if it may have data that the new backup lacks. A backup without keys counts as lacking
-     * data, because a cluster that has lost all its disks starts again empty.
+     * Renames the existing file if it may have data that is missing from the new backup. A backup without keys counts
+     * as incomplete, because a cluster that has lost all its disks starts again empty.
      */
     private void keepFileThatMayHaveMore(BackupSummary summary, long bytes) throws IOException {
         if (!Files.exists(Path.of(file)) || AtomicOutputStream.isWrittenInPlace(Path.of(file))) {
@@ -136,8 +136,8 @@ public final class BackupCommand implements Callable<Integer> {
         if (existingBytes > 0 && (!summary.isComplete() || hasLostAllKeys)) {
             Path kept = PlatformFiles.findUnusedNumberedPath(existing);
             PlatformFiles.rename(existing, kept);
-            shell.printWarning("The previous " + file + " may have keys that this backup lacks, so it was renamed to "
-                    + kept + ".");
+            shell.printWarning("The previous " + file
+                    + " may have keys that this backup does not have, so it was renamed to " + kept + ".");
         }
     }
 

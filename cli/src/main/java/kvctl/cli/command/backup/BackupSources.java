@@ -36,7 +36,7 @@ final class BackupSources {
      *
      * @param nodeId the id of the replica's node, or 0 for the leader of the group that serves the shard
      * @param isStale whether the replica is read without confirmation from a majority
-     * @param incompleteSource a description of the copy if it may lack acknowledged writes, and otherwise null
+     * @param incompleteSource a description of the copy if it may be missing acknowledged writes, and otherwise null
      */
     record Source(
             int nodeId,

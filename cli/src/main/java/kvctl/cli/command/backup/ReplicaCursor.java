@@ -27,6 +27,7 @@ final class ReplicaCursor {
     private byte[] nextKey = new byte[0];
     private boolean hasLastPage;
     private String errorMessage;
+    private boolean hasTimedOut;
 
     /**
      * Creates a cursor that is positioned before the first row.
@@ -55,6 +56,10 @@ final class ReplicaCursor {
     @Nullable
     String errorMessage() {
         return errorMessage;
+    }
+
+    boolean hasTimedOut() {
+        return hasTimedOut;
     }
 
     /** Returns the current row, or null after the last row. */
@@ -89,6 +94,7 @@ final class ReplicaCursor {
                 boolean isLastAttempt = isUnreachable ? attempt > 1 : attempt >= maxAttempts;
                 if (viewId != 0 || !e.code().retryable() || isLastAttempt) {
                     errorMessage = e.getMessage();
+                    hasTimedOut = e.code() == KvException.Code.TIMED_OUT;
                     return false;
                 }
                 if (!isUnreachable) {

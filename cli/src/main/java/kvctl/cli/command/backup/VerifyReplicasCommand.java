@@ -2,6 +2,7 @@ package kvctl.cli.command.backup;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -68,6 +69,9 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
     /** The error message for each node that could not be read, by node name. */
     private final Map<String, String> errorsByNode = new TreeMap<>();
 
+    /** The nodes that have not responded. Every further shard would wait for them again. */
+    private final Set<Integer> silentNodeIds = new HashSet<>();
+
     public VerifyReplicasCommand(Shell shell) {
         this.shell = shell;
     }
@@ -85,6 +89,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
         keys = 0;
         differences = 0;
         errorsByNode.clear();
+        silentNodeIds.clear();
         ClusterWait wait = new ClusterWait(
                 shell,
                 "all replicas to be readable",
@@ -157,7 +162,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
     private void compareShard(ShardPlacement location, RowWriter rows, KeyProgress progress, long totalKeys) {
         List<ReplicaCursor> replicas = new ArrayList<>();
         for (int nodeId : location.group().nodeIds()) {
-            if (skipped.containsKey(nodeId)) {
+            if (skipped.containsKey(nodeId) || silentNodeIds.contains(nodeId)) {
                 continue;
             }
             int attempts = errorsByNode.containsKey(location.map().nodeName(nodeId)) ? 1 : MAX_OPEN_ATTEMPTS;
@@ -199,13 +204,16 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
                     recordReadError(location, replica);
                 }
             }
-            progress.update(keys, totalKeys);
+            progress.update(keys, Math.max(keys, totalKeys));
         }
     }
 
     private void recordReadError(ShardPlacement location, ReplicaCursor replica) {
         if (replica.errorMessage() != null) {
             errorsByNode.put(location.map().nodeName(replica.nodeId()), replica.errorMessage());
+        }
+        if (replica.hasTimedOut()) {
+            silentNodeIds.add(replica.nodeId());
         }
     }
 
