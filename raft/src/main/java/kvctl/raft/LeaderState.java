@@ -417,6 +417,7 @@ final class LeaderState {
         }
         AppendEntries piece = createAppendEntries(index, commitIndex, pieceBytes);
         outbox.chargePiece(progress.nodeId, piece.payloadBytes());
+        outbox.onCopyProgress(groupId, progress.nodeId, piece.payloadBytes(), appendedBytes);
         return piece;
     }
 

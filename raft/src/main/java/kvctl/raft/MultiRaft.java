@@ -492,7 +492,7 @@ public final class MultiRaft {
             if (chunk != null) {
                 outbox.chargePiece(to, chunk.payloadBytes());
                 outbox.send(replica.groupId, to, chunk);
-                outbox.onSnapshotProgress(
+                outbox.onCopyProgress(
                         replica.groupId,
                         to,
                         chunk.payloadBytes(),

@@ -37,11 +37,11 @@ public interface Outbox {
     default void chargePiece(int to, long bytes) {}
 
     /**
-     * Reports a piece of a snapshot transfer, which is a chunk or some of the entries that were written since it began.
+     * Reports a piece of a copy, so that the writes can be slowed if they outpace it.
      *
      * @param appendedBytes the size of all entries that the leader has appended in its term
      */
-    default void onSnapshotProgress(int groupId, int to, long sentBytes, long appendedBytes) {}
+    default void onCopyProgress(int groupId, int to, long sentBytes, long appendedBytes) {}
 
     /**
      * Returns the size of the next message with new entries for a follower that has caught up, or 0 if the link is full.

@@ -17,10 +17,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class ExpiryScheduler {
     /**
-     * The maximum number of expired rows that one round of expiry entries deletes in a group. If more remain, each further
+     * The usual number of expired rows that one round of expiry entries deletes in a group. If more remain, each further
      * round is a slice of the {@link BackgroundBudget}, so that expiry does not starve clients (HAZARDS T3).
      */
-    private static final int MAX_ROWS_PER_ROUND = 64;
+    private static final int MIN_ROWS_PER_ROUND = 64;
+
+    /** A group has one round in flight, so a round grows with the time that distance or load adds to a commit. */
+    private static final int ROWS_PER_COMMIT_MS = 4;
+
+    private static final int MAX_ROWS_PER_ROUND = 512;
 
     /** The pause after a round that has failed or left no expired rows. Keys that expire meanwhile share one round. */
     private static final long PAUSE_MS = 5;
@@ -41,12 +46,15 @@ final class ExpiryScheduler {
     private final class ExpiryRound implements CompletionCallback {
         int inFlight;
         boolean hasFailed;
+        long startMs;
+        long commitMs;
         long endMs = Long.MIN_VALUE;
 
         @Override
         public void onSuccess(long index, @Nullable Object reply) {
             inFlight--;
             endMs = replicaManager.nowMs();
+            commitMs = hasFailed ? 0 : endMs - startMs;
         }
 
         @Override
@@ -106,9 +114,16 @@ final class ExpiryScheduler {
         List<Integer> dueShards = clocks.shardsDueForClockTick();
         round.inFlight = dueShards.size();
         round.hasFailed = false;
-        dueShards.forEach(shardId ->
-                proposeClockTick(groupId, shardId, Math.max(1, MAX_ROWS_PER_ROUND / dueShards.size()), round));
+        round.startMs = nowMs;
+        int rows = chooseRows(round);
+        dueShards.forEach(shardId -> proposeClockTick(groupId, shardId, Math.max(1, rows / dueShards.size()), round));
         return Long.MAX_VALUE;
+    }
+
+    /** On a slow disk, the rows themselves would make the rounds long. */
+    private int chooseRows(ExpiryRound round) {
+        long rows = replicaManager.isDiskSlow() ? 0 : round.commitMs * ROWS_PER_COMMIT_MS;
+        return (int) Math.max(MIN_ROWS_PER_ROUND, Math.min(MAX_ROWS_PER_ROUND, rows));
     }
 
     private ExpiryRound expiryRoundOf(int groupId) {
@@ -172,6 +187,7 @@ final class ExpiryScheduler {
 
     private void proposeClockTickInRound(int groupId, int shardId) {
         ExpiryRound round = expiryRoundOf(groupId);
+        round.startMs = round.inFlight == 0 ? replicaManager.nowMs() : round.startMs;
         round.inFlight++;
         proposeClockTick(groupId, shardId, 1, round);
     }

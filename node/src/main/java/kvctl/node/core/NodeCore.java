@@ -13,11 +13,10 @@ import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.flow.BackgroundBudget;
 import kvctl.node.flow.CopyPacer;
-import kvctl.node.flow.JobProgressMonitor.Progress;
-import kvctl.node.flow.JobProgressMonitor.Writers;
 import kvctl.node.flow.PendingRequest;
 import kvctl.node.flow.ReplicationWindow;
 import kvctl.node.kv.KvStateMachine;
+import kvctl.node.kv.ShardState;
 import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.memory.CoreLimits;
 import kvctl.node.memory.MemoryBudget;
@@ -75,7 +74,7 @@ public final class NodeCore {
     private final PlacementAgent placement;
     private final MemoryBudget memory;
     private final long maxEntryDelayMs;
-    private Outbox messageObserver = (groupId, to, message) -> {};
+    private final RaftOutbox outbox;
     private boolean wasControllerLeader;
 
     private long broadcastRevision = -1;
@@ -191,10 +190,11 @@ public final class NodeCore {
                 id -> !transport.isOutdated(id, Feature.PLACEMENT_DETAILS.version(), false),
                 load::markBusy,
                 budget);
-        this.raft = new MultiRaft(
-                nodeId, raftStore, new RaftOutbox(), dependencies.limits().fullLogBytes());
+        this.window = new ReplicationWindow(pacer, this::newEntryBytesInFlightTo);
+        this.outbox = new RaftOutbox(transport, watermarks, pacer, window, this::isSlow);
+        this.raft =
+                new MultiRaft(nodeId, raftStore, outbox, dependencies.limits().fullLogBytes());
         this.replicaManager = new ReplicaManager(topology, self, raft, watermarks, dependencies);
-        this.window = new ReplicationWindow(pacer, to -> raft.newEntryBytesInFlightTo(to, replicaManager.nowMs()));
         this.mapCache = new ShardMapCache(nodeId, topology, storage.nodeMetadata(), dependencies.transport(), nowMs);
         dataVersion.raiseTo(mapCache.desiredMembership().minVersion());
         this.migrator = new ShardMigrator(nodeId, migrationLimits, raft, replicaManager, mapCache::shardMap, pacer);
@@ -208,7 +208,7 @@ public final class NodeCore {
         this.leaders = new LeaderTracker(self, raft, watermarks, mapCache::shardMap);
         this.reporter =
                 new NodeStatusReporter(dependencies, raft, replicaManager, migrator, leaders, this::placementTasks);
-        this.views = new ShardSnapshotRegistry(dependencies.random(), storage, budget);
+        this.views = new ShardSnapshotRegistry(dependencies.random(), storage, budget, this::countStoredBytes);
         LocalGroups groups = new LocalGroups(raft, replicaManager, leaders, reporter, mapCache::shardMap);
         this.router = new RequestRouter(groups, views, budget);
         this.challenger = new LeaderChallenger(groups, transport, load);
@@ -224,75 +224,19 @@ public final class NodeCore {
         return dataVersion.get();
     }
 
-    /** Passes Raft's messages to the transport. */
-    private final class RaftOutbox implements Outbox {
-        /**
-         * Sends a Raft message unless the recipient has no disk space for it. Raft treats such a drop like any other
-         * message loss (HAZARDS D12).
-         */
-        @Override
-        public void send(int groupId, int to, Message message) {
-            if (watermarks.shouldSendRaftMessage(to, message)) {
-                messageObserver.send(groupId, to, message);
-                long bytes = message.payloadBytes();
-                if (pacer.shouldMeasure(to, bytes)) {
-                    pacer.sendAndMeasure(to, bytes, () -> transport.send(groupId, to, message));
-                } else {
-                    transport.send(groupId, to, message);
-                }
-            }
-        }
+    private long newEntryBytesInFlightTo(int peerId) {
+        return raft.newEntryBytesInFlightTo(peerId, replicaManager.nowMs());
+    }
 
-        @Override
-        public int pieceBytes(int to, int usualBytes, int maxBytes) {
-            return Math.min(
-                    pacer.maxPieceBytes(to, 1),
-                    CopyPacer.bytesForDistance(pacer.roundTripMs(to), usualBytes, maxBytes));
-        }
+    private boolean isSlow(int peerId) {
+        return leaders.isSlow(peerId);
+    }
 
-        @Override
-        public boolean tryStartPiece(int groupId, int to) {
-            return pacer.tryStartPiece(List.of(groupId, to), to);
-        }
-
-        @Override
-        public boolean tryStartSnapshotChunk(int groupId, int to) {
-            return pacer.tryStartBackgroundPiece(List.of(groupId, to), to);
-        }
-
-        @Override
-        public void chargePiece(int to, long bytes) {
-            // A piece for a full node is dropped, and must not hold up the other copies.
-            if (watermarks.freeSpaceLevelOf(to) != DiskSpaceTracker.Level.NONE) {
-                pacer.chargePiece(to, bytes);
-            }
-        }
-
-        /** Writers are not slowed for a follower whose own disk or link is the obstacle. */
-        @Override
-        public void onSnapshotProgress(int groupId, int to, long sentBytes, long appendedBytes) {
-            boolean isHealthy = isWorthWaitingFor(to) && !pacer.isOnlySaturatedLink(to);
-            budget.progress()
-                    .report(
-                            List.of(groupId, to),
-                            new Progress(0, sentBytes, appendedBytes),
-                            isHealthy ? Writers.ofGroup(groupId) : null);
-        }
-
-        @Override
-        public int reserveEntryBytes(int groupId, int to, long bytesInFlight, int maxBytes) {
-            return window.reserve(groupId, to, bytesInFlight, maxBytes);
-        }
-
-        @Override
-        public long capacityBytes(int to) {
-            return transport.capacityBytes(to);
-        }
-
-        @Override
-        public boolean isWorthWaitingFor(int peerId) {
-            return watermarks.freeSpaceLevelOf(peerId) != DiskSpaceTracker.Level.NONE && !leaders.isSlow(peerId);
-        }
+    private long countStoredBytes() {
+        return replicaManager.stateMachinesByGroup().values().stream()
+                .flatMap(machine -> machine.shardStates().stream())
+                .mapToLong(ShardState::estimatedBytes)
+                .sum();
     }
 
     /**
@@ -678,7 +622,7 @@ public final class NodeCore {
 
     /** Sets an observer that sees the replicas' decisions, and each outgoing Raft message before it is sent. */
     public <T extends Outbox & RaftObserver> void setObserver(T observer) {
-        messageObserver = observer;
+        outbox.setObserver(observer);
         raft.setObserver(observer);
     }
 

@@ -160,21 +160,21 @@ final class ReadHandler implements RequestCallback.Handler {
         }
         int maxBytes = views.pageBytes(view.viewId(), replicaManager.nowMs());
         Prefetch prefetch = views.prefetchPage(view.viewId(), view.from(), maxBytes);
-        BooleanSupplier isReady =
-                () -> prefetch.isDone() && scheduler.canServe(pending) && views.tryStartPage(view.viewId());
+        BooleanSupplier isReady = () -> scheduler.canServe(pending) && views.tryStartPage(view.viewId());
         LongSupplier serve = () -> {
             pending.respond(views.readPage(view.viewId(), view.from(), maxBytes, replicaManager.nowMs()));
             return maxBytes;
         };
-        if (isReady.getAsBoolean()) {
+        if (prefetch.isDone() && isReady.getAsBoolean()) {
             scheduler.onServed(serve.getAsLong());
         } else {
-            delay(pending, isReady, serve);
+            delay(pending, prefetch, isReady, serve);
         }
     }
 
-    private void delay(PendingRequest pending, BooleanSupplier isReady, LongSupplier serve) {
-        scheduler.add(pending, realMs + LatencyEstimate.maxWaitMs(pending.deadlineMs() - realMs, 0), isReady, serve);
+    private void delay(PendingRequest pending, Prefetch prefetch, BooleanSupplier isReady, LongSupplier serve) {
+        long giveUpMs = realMs + LatencyEstimate.maxWaitMs(pending.deadlineMs() - realMs, 0);
+        scheduler.add(pending, giveUpMs, prefetch, isReady, serve);
     }
 
     private static boolean isStaleRead(PendingRequest pending) {
@@ -213,14 +213,11 @@ final class ReadHandler implements RequestCallback.Handler {
         Prefetch prefetch =
                 machine == null ? Prefetch.NONE : machine.reader().prefetch(pending.request(), groups.shardCount());
         if (!prefetch.isDone()) {
-            delay(
-                    pending,
-                    () -> prefetch.isDone() && canServe(pending, machine),
-                    () -> serveRead(callback, machine, reply));
+            delay(pending, prefetch, () -> canServe(pending, machine), () -> serveRead(callback, machine, reply));
         } else if (canServe(pending, machine)) {
             scheduler.onServed(serveRead(callback, machine, reply));
         } else {
-            delay(pending, () -> scheduler.canServe(pending), () -> serveRead(callback, machine, reply));
+            delay(pending, prefetch, () -> scheduler.canServe(pending), () -> serveRead(callback, machine, reply));
         }
     }
 

@@ -149,6 +149,10 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         return storage.writePressure();
     }
 
+    boolean isDiskSlow() {
+        return storage.isDiskSlow();
+    }
+
     DiskWaitTimer startDiskWaitTimer() {
         return storage.startDiskWaitTimer();
     }

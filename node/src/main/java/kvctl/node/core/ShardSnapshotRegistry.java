@@ -2,9 +2,11 @@ package kvctl.node.core;
 
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 import kvctl.node.flow.BackgroundBudget;
 import kvctl.node.flow.CopyPacer;
+import kvctl.node.flow.JobProgressMonitor.Progress;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardSnapshot;
 import kvctl.protocol.Limits;
@@ -30,6 +32,7 @@ final class ShardSnapshotRegistry {
     private final RandomGenerator random;
     private final Storage storage;
     private final BackgroundBudget budget;
+    private final LongSupplier storedBytes;
     private final Map<Long, OpenSnapshot> openViews = new TreeMap<>();
 
     /**
@@ -51,8 +54,10 @@ final class ShardSnapshotRegistry {
      *
      * @param random generates snapshot ids that do not collide with those of other nodes or of earlier runs of this
      *     node
+     * @param storedBytes supplies the size of the node's shards
      */
-    ShardSnapshotRegistry(RandomGenerator random, Storage storage, BackgroundBudget budget) {
+    ShardSnapshotRegistry(RandomGenerator random, Storage storage, BackgroundBudget budget, LongSupplier storedBytes) {
+        this.storedBytes = storedBytes;
         this.budget = budget;
         this.storage = storage;
         this.random = random;
@@ -121,6 +126,9 @@ final class ShardSnapshotRegistry {
         }
         Response.Page page = found.view().readPage(from, maxBytes);
         if (page.more()) {
+            // The shards that the reader opens later grow meanwhile. No writer is slowed, because the reader may be
+            // slow.
+            budget.progress().report(id, new Progress(0, maxBytes, storedBytes.getAsLong()), null);
             openViews.put(id, new OpenSnapshot(found.view(), nowMs, found.initialDiskBytes()));
         } else {
             found.view().close();

@@ -25,7 +25,12 @@ public final class JobProgressMonitor {
     private static final double MIN_SPEED_RATIO = 2;
     private static final double TARGET_SPEED_RATIO = 3;
     private static final double MIN_BYTES_PER_MS = 16;
-    private static final int MAX_WINDOWS_AT_LOWEST_RATE = 3;
+
+    /** The writes that were admitted before the limit may fill a narrow link for as long as a request's usual timeout. */
+    static final int MAX_WINDOWS_AT_LOWEST_RATE = 15;
+
+    /** The time after which a job that stops reporting is forgotten. A piece may take seconds on a full link. */
+    static final long MAX_SILENCE_MS = 5_000;
 
     /** The time for which an unused allowance is kept. */
     private static final long MAX_BURST_MS = 20;
@@ -57,6 +62,7 @@ public final class JobProgressMonitor {
         Writers writers;
 
         long reportedMs;
+        long reportIntervalMs;
         int phase = -1;
         long totalWork;
         long windowStartMs;
@@ -76,6 +82,11 @@ public final class JobProgressMonitor {
             return writers != null && writers.contains(write);
         }
 
+        /** A job that limits writers is forgotten sooner, so that they regain their speed once it has ended. */
+        boolean hasEnded(long nowMs) {
+            return nowMs - reportedMs > (bytesPerMs > 0 ? WINDOW_MS + 2 * reportIntervalMs : MAX_SILENCE_MS);
+        }
+
         void endWindow(long nowMs) {
             double speedRatio = addedInWindow > 0 ? (double) doneInWindow / addedInWindow : Double.MAX_VALUE;
             double admittedPerMs = (double) admittedBytesInWindow / (nowMs - windowStartMs);
@@ -84,6 +95,8 @@ public final class JobProgressMonitor {
                 lowestBytesPerMs = Math.max(MIN_BYTES_PER_MS, admittedPerMs / MAX_SLOWDOWN);
             } else if (isBehind && bytesPerMs <= lowestBytesPerMs) {
                 windowsAtLowestRate++;
+            } else if (!isBehind) {
+                windowsAtLowestRate = 0;
             }
             // Writers that use less than half of their allowance are not held back by it.
             boolean needsLimit = isLagging && isBehind || bytesPerMs > 0 && admittedPerMs > bytesPerMs / 2;
@@ -115,7 +128,7 @@ public final class JobProgressMonitor {
         if (jobs.isEmpty()) {
             return;
         }
-        jobs.values().removeIf(job -> nowMs - job.reportedMs > WINDOW_MS);
+        jobs.values().removeIf(job -> job.hasEnded(nowMs));
         for (Job job : jobs.values()) {
             long burstMs = Math.max(MAX_BURST_MS, elapsedMs);
             job.allowanceBytes = Math.min(job.bytesPerMs * burstMs, job.allowanceBytes + job.bytesPerMs * elapsedMs);
@@ -136,6 +149,7 @@ public final class JobProgressMonitor {
         } else {
             job.doneInWindow += progress.done;
             job.addedInWindow += progress.total - job.totalWork;
+            job.reportIntervalMs = nowMs - job.reportedMs;
         }
         job.writers = writers;
         job.reportedMs = nowMs;

@@ -103,7 +103,7 @@ final class LinkEstimate {
         if (lastLongGap != null && sampleCount - lastLongGapCount < MAX_SAMPLES_AFTER_GAP) {
             return Math.min(pieceBytes(1), pieceBytes(lastLongGap, 1));
         }
-        return isLocal() ? Long.MAX_VALUE : pieceBytes(1);
+        return isWide() ? Long.MAX_VALUE : pieceBytes(1);
     }
 
     long transmissionMs(long bytes) {
@@ -122,7 +122,12 @@ final class LinkEstimate {
 
     /** Returns whether the link is so fast and short that it does not determine the size of the pieces. */
     boolean isLocal() {
-        return isFast() && best.bytes > 2 * MAX_SEGMENT_BYTES && roundTripMs < MIN_PIECE_MS / 2;
+        return isWide() && roundTripMs < MIN_PIECE_MS / 2;
+    }
+
+    /** Returns whether even a piece of several segments has crossed the link at once, however long the link is. */
+    private boolean isWide() {
+        return isFast() && best.bytes > 2 * MAX_SEGMENT_BYTES;
     }
 
     int roundTripMs() {

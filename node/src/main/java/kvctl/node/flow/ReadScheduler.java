@@ -6,8 +6,10 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import kvctl.node.memory.CoreLimits;
+import kvctl.protocol.Response;
 import kvctl.storage.common.CodeProbe;
 import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.Prefetch;
 
 /**
  * Holds the confirmed reads that cannot be served yet, because their rows are being prefetched, there is no memory for
@@ -16,6 +18,9 @@ import kvctl.storage.common.DiskWaitTimer;
  * does not read delays only its own.
  */
 public final class ReadScheduler {
+    private static final Response SLOW_DISK =
+            new Response.Refused(Response.Code.BUSY, "The node's disk has not returned the data in time.", 0);
+
     private final long maxIterationBytes;
     private final DiskWaitTimer iterationTimer;
 
@@ -24,7 +29,8 @@ public final class ReadScheduler {
     private long waitingBytes;
     private long iterationBytes;
 
-    private record WaitingRead(PendingRequest pending, long giveUpMs, BooleanSupplier isReady, LongSupplier serve) {}
+    private record WaitingRead(
+            PendingRequest pending, long giveUpMs, Prefetch prefetch, BooleanSupplier isReady, LongSupplier serve) {}
 
     public ReadScheduler(CoreLimits limits, DiskWaitTimer iterationTimer) {
         this.iterationTimer = iterationTimer;
@@ -55,16 +61,17 @@ public final class ReadScheduler {
      * Queues a read, or rejects it if too many are waiting.
      *
      * @param giveUpMs the time at which the read is rejected if it is still waiting
-     * @param isReady returns true if the read is to be served now
+     * @param isReady returns true if the read is to be served now, once its prefetch is done
      * @param serve responds to the request and returns the number of bytes that it has read
      */
-    public void add(PendingRequest pending, long giveUpMs, BooleanSupplier isReady, LongSupplier serve) {
+    public void add(
+            PendingRequest pending, long giveUpMs, Prefetch prefetch, BooleanSupplier isReady, LongSupplier serve) {
         if (waitingBytes + pending.bytes() > maxWaitingBytes) {
             reject(pending);
         } else {
             CodeProbe.READ_DELAYED.hit();
             waitingBytes += pending.bytes();
-            waiting.add(new WaitingRead(pending, giveUpMs, isReady, serve));
+            waiting.add(new WaitingRead(pending, giveUpMs, prefetch, isReady, serve));
         }
     }
 
@@ -79,12 +86,14 @@ public final class ReadScheduler {
         }
         for (Iterator<WaitingRead> reads = waiting.iterator(); reads.hasNext(); ) {
             WaitingRead read = reads.next();
-            boolean canServe = read.isReady.getAsBoolean();
+            boolean canServe = read.prefetch.isDone() && read.isReady.getAsBoolean();
             if (canServe || nowMs >= read.giveUpMs) {
                 reads.remove();
                 waitingBytes -= read.pending.bytes();
                 if (canServe) {
                     iterationBytes += read.serve.getAsLong();
+                } else if (!read.prefetch.isDone()) {
+                    read.pending.respond(SLOW_DISK);
                 } else {
                     reject(read.pending);
                 }

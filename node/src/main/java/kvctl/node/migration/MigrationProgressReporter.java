@@ -1,6 +1,5 @@
 package kvctl.node.migration;
 
-import java.util.function.Supplier;
 import kvctl.node.flow.JobProgressMonitor;
 import kvctl.node.flow.JobProgressMonitor.Progress;
 import kvctl.node.flow.JobProgressMonitor.Writers;
@@ -11,15 +10,14 @@ import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
 /** Reports the chunks of migrations to the {@link JobProgressMonitor}, unless a user has slowed migrations on purpose. */
-record MigrationProgressReporter(JobProgressMonitor monitor, Supplier<ShardMap> map) {
+record MigrationProgressReporter(JobProgressMonitor monitor) {
     /**
      * Reports a chunk that this node has read or received.
      *
      * @param isSourceLeader whether this node admits the writes to the shard
      */
-    void report(StepId step, @Nullable ShardChunk chunk, boolean isSourceLeader) {
+    void report(StepId step, @Nullable ShardChunk chunk, ShardMap.Steering steering, boolean isSourceLeader) {
         MigrationWork work = MigrationSource.chunkMakesNoProgress(chunk) ? null : MigrationWork.of(chunk);
-        ShardMap.Steering steering = map.get().steering();
         if (work == null || steering.paused() || steering.phaseDelayMs() > 0) {
             return;
         }

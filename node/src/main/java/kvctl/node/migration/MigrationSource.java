@@ -12,6 +12,7 @@ import kvctl.node.control.ControlMessageSender;
 import kvctl.node.flow.BackgroundBudget;
 import kvctl.node.flow.CopyPacer;
 import kvctl.node.kv.KvStateMachine;
+import kvctl.node.kv.MigrationWork;
 import kvctl.node.kv.ShardClocks;
 import kvctl.node.kv.ShardState;
 import kvctl.node.kv.command.MigrationCommand;
@@ -77,9 +78,8 @@ final class MigrationSource {
             }
             stalledWindows += changesLeft >= previousBacklog ? 1 : 0;
             long bound = (long) limits.maxStalledChanges() << Math.min(stalledWindows, 20);
-            // On a narrow link, chunks are smaller and the same backlog would keep the shard frozen for longer.
-            bound = bound * Math.min(chunkBytes, limits.chunkBytes()) / limits.chunkBytes();
-            boolean stalled = changesLeft >= previousBacklog / 2 && changesLeft <= bound;
+            boolean stalled =
+                    changesLeft >= previousBacklog / 2 && changesLeft <= scaleToLink(bound, chunkBytes, limits);
             chunksInWindow = 0;
             previousBacklog = changesLeft;
             return stalled;
@@ -101,7 +101,7 @@ final class MigrationSource {
         this.proposals = proposals;
         this.gate = new MigrationPhaseGate(map, proposals);
         this.pacer = pacer;
-        this.progressReporter = new MigrationProgressReporter(pacer.budget().progress(), map);
+        this.progressReporter = new MigrationProgressReporter(pacer.budget().progress());
     }
 
     private boolean isLeaderOf(int groupId) {
@@ -131,7 +131,7 @@ final class MigrationSource {
             ShardState state = machine.shardState(pull.shardId());
             frozen = state.status() == ShardState.Status.FROZEN && state.configNumber() == pull.number();
             chunk = machine.readMigrationChunk(pull.shardId(), pull.number(), pull.cursor(), chooseChunkBytes(pull));
-            progressReporter.report(step, chunk, leaderId == nodeId);
+            progressReporter.report(step, chunk, map.get().steering(), leaderId == nodeId);
             if (leaderId == nodeId) {
                 proposeNextStep(pull, state, chunk);
             } else if (leaderId != 0 && leaderId != from && from == pull.askerId() && !frozen) {
@@ -274,9 +274,18 @@ final class MigrationSource {
         }
         MigrationLimits limits = proposals.migrationLimits();
         CatchUpProgress catchUp = progress.computeIfAbsent(step, s -> new CatchUpProgress());
-        boolean stalled = catchUp.recordChunkAndCheckStalled(chunk.changesLeft(), chooseChunkBytes(pull), limits);
+        int chunkBytes = chooseChunkBytes(pull);
+        boolean stalled = catchUp.recordChunkAndCheckStalled(chunk.changesLeft(), chunkBytes, limits);
         boolean shrinking = catchUp.recordChunkAndCheckShrinking(chunk.rows().length, limits);
-        return chunk.changesLeft() <= limits.freezeAtChanges() && !shrinking || stalled;
+        MigrationWork work = MigrationWork.of(chunk);
+        long changesPerChunk = work == null ? 0 : Math.min(work.done(), limits.freezeAtChanges());
+        long maxChanges = Math.max(changesPerChunk, scaleToLink(limits.freezeAtChanges(), chunkBytes, limits));
+        return chunk.changesLeft() <= maxChanges && !shrinking || stalled;
+    }
+
+    /** Reduces a backlog's limit on a narrow link, where smaller chunks would keep the shard frozen for longer. */
+    private static long scaleToLink(long changes, int chunkBytes, MigrationLimits limits) {
+        return changes * Math.min(chunkBytes, limits.chunkBytes()) / limits.chunkBytes();
     }
 
     /**

@@ -50,6 +50,7 @@ final class MigrationTarget {
     private final Map<StepId, IncomingTransfer> transfers = new TreeMap<>();
     private final Map<Integer, Long> throttledUntilMs = new TreeMap<>();
     private final CopyPacer pacer;
+    private final MigrationProgressReporter progressReporter;
 
     /** The time that is added to the timeout of a response, because recent chunks needed it on a narrow link. */
     private long extraTimeoutMs;
@@ -91,6 +92,7 @@ final class MigrationTarget {
         this.diskWatermarks = diskWatermarks;
         this.proposals = proposals;
         this.pacer = pacer;
+        this.progressReporter = new MigrationProgressReporter(pacer.budget().progress());
     }
 
     MigrationReporter reporter() {
@@ -274,7 +276,7 @@ final class MigrationTarget {
             proposals.scheduleWakeUp(transfer.nextMs);
             return;
         }
-        new MigrationProgressReporter(pacer.budget().progress(), () -> current).report(step, chunk, false);
+        progressReporter.report(step, chunk, current.steering(), false);
         throttleNextPull(step.groupId(), chunk);
         proposeInstallChunk(step, transfer, chunk, current.shardGroups()[step.shardId()]);
     }

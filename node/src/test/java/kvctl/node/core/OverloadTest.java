@@ -25,9 +25,12 @@ import kvctl.storage.Storage;
 import kvctl.storage.common.DiskWaitTimer;
 import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageIdentity;
+import kvctl.storage.engine.SimulatedReads;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Tests a node's core with more work than it can do at once. The node is its group's only replica, and time is virtual.
@@ -36,7 +39,6 @@ class OverloadTest {
     private static final Topology TOPOLOGY =
             Topology.parse("t", "cluster: test\nshards: 1\nnodes: { n1: }\ngroups: { g1: [n1] }");
     private static final int MIB = 1 << 20;
-    private static final long ITERATION_MS = 10;
     private static final long LONG_TIMEOUT_MS = 60_000;
     private static final long SLOW_READ_NS = DiskWaitTimer.MAX_WAIT_NS / 4;
     private static final int COLD_KEYS = 100;
@@ -49,7 +51,9 @@ class OverloadTest {
     private NodeCore core;
     private long nowMs;
     private long seq;
+    private long iterationMs = 10;
     private boolean isClientReading = true;
+    private boolean areReadsStalled;
 
     /** A request's response, and the time at which it was sent. */
     private final class Reply implements PendingRequest.ResponseSink {
@@ -87,6 +91,20 @@ class OverloadTest {
             @Override
             public void send(int to, ControlMessage message) {}
         };
+        disk.setReadDevice(new SimulatedReads.Device() {
+            @Override
+            public long nowMs() {
+                return nowMs;
+            }
+
+            @Override
+            public long readDelayMs() {
+                return areReadsStalled ? LONG_TIMEOUT_MS : 0;
+            }
+
+            @Override
+            public void schedule(long delayMs, Runnable task) {}
+        });
         storage = Storage.openSimulated(disk, new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
         core = new NodeCore(
                 TOPOLOGY,
@@ -120,7 +138,7 @@ class OverloadTest {
     @Test
     void A4_writeThatCannotStartInTimeFailsEarlyAndWithoutEffect() {
         IntStream.range(0, 60).forEach(i -> send(put("k", largeValue)));
-        long deadlineMs = nowMs + 5 * ITERATION_MS;
+        long deadlineMs = nowMs + 5 * iterationMs;
 
         Reply late = await(send(put("late", largeValue), deadlineMs - nowMs));
 
@@ -137,12 +155,12 @@ class OverloadTest {
                 .mapToObj(i -> send(new Request.Append(nextRequestId(), bytes("full"), new byte[1])))
                 .toList();
         assertThat(await(appends.get(0)).response).isInstanceOf(Response.Refused.class);
-        long deadlineMs = nowMs + 20 * ITERATION_MS;
+        long deadlineMs = nowMs + 20 * iterationMs;
 
         Reply late = await(send(put("late", largeValue), deadlineMs - nowMs));
 
         assertThat(late.isBusy()).isTrue();
-        assertThat(late.atMs).isLessThanOrEqualTo(deadlineMs - 3 * ITERATION_MS);
+        assertThat(late.atMs).isLessThanOrEqualTo(deadlineMs - 3 * iterationMs);
     }
 
     @Test
@@ -294,6 +312,49 @@ class OverloadTest {
         runUntil(() -> core.stateMachine(1).keyCount() == 1);
     }
 
+    @Test
+    void A15_backupStopsWaitingForTheBudgetIfTheDataGrowsFasterThanItIsRead() {
+        IntStream.range(0, 1000).forEach(i -> await(send(put("k" + i, new byte[10_000]))));
+        core.backgroundBudget().beginIteration(Integer.MAX_VALUE, nowMs);
+        long viewId = ((Response.ViewPage) readBackupPage(0)).viewId();
+        IntStream.range(0, 200).forEach(i -> await(send(put("new" + i, new byte[10_000]))));
+        core.backgroundBudget().beginIteration(Integer.MAX_VALUE, nowMs);
+        readBackupPage(viewId);
+        useUpBackgroundBudget();
+
+        Reply page = send(new Request.ReadView(0, viewId, new byte[0]));
+        await(send(put("small", new byte[1])));
+
+        assertThat(page.response).isInstanceOf(Response.ViewPage.class);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, 400", "true, 64"})
+    void T3_roundOfExpiryGrowsWithTheTimeToCommitUnlessTheDiskIsSlow(boolean isDiskSlow, long expectedRows) {
+        for (int i = 0; i < 1000; i++) {
+            Txn putWithTtl = new Txn(List.of(), List.of(Txn.Write.put(bytes("k" + i), new byte[1], 1000)));
+            send(new Request.Transact(nextRequestId(), putWithTtl));
+        }
+        runUntil(() -> core.stateMachine(1).keyCount() > 1000);
+        disk.setReadLatencyNs(isDiskSlow ? 1 : 0);
+        iterationMs = 100;
+        runUntil(() -> core.stateMachine(1).keyCount() <= 1000);
+        long keys = core.stateMachine(1).keyCount();
+        runUntil(() -> core.stateMachine(1).keyCount() < keys);
+
+        assertThat(keys - core.stateMachine(1).keyCount()).isEqualTo(expectedRows);
+    }
+
+    @Test
+    void getThatHasWaitedForTheDiskInVainNamesTheDisk() {
+        storeKeysOnSlowDisk();
+        areReadsStalled = true;
+
+        Reply get = await(send(new Request.Get(bytes("cold1")), 1000));
+
+        assertThat(((Response.Refused) get.response).message()).contains("disk has not returned the data");
+    }
+
     private void useUpBackgroundBudget() {
         core.backgroundBudget().endIteration(Integer.MAX_VALUE);
         core.backgroundBudget().beginIteration(0, nowMs);
@@ -395,7 +456,7 @@ class OverloadTest {
 
     private void runUntil(BooleanSupplier condition) {
         for (long endMs = nowMs + LONG_TIMEOUT_MS; !condition.getAsBoolean(); ) {
-            nowMs += ITERATION_MS;
+            nowMs += iterationMs;
             assertThat(nowMs).isLessThan(endMs);
             long waitNs = disk.readWaitNs();
             core.beginIteration(nowMs);

@@ -54,14 +54,26 @@ final class JobProgressMonitorTest {
         assertThat(monitor.tryAdmitWrite(new Writers(1, 8), WRITE_BYTES)).isTrue();
         assertThat(monitor.tryAdmitWrite(new Writers(2, 7), WRITE_BYTES)).isTrue();
 
-        monitor.beginIteration(nowMs + JobProgressMonitor.WINDOW_MS + 1);
+        monitor.beginIteration(nowMs + JobProgressMonitor.WINDOW_MS + 3);
         assertThat(monitor.isLagging(JOB)).isFalse();
         assertThat(monitor.tryAdmitWrite(FEEDERS, WRITE_BYTES)).isTrue();
     }
 
     @Test
+    void jobWhosePiecesTakeSecondsStillSlowsItsWriters() {
+        for (int piece = 0; piece < 4; piece++) {
+            nowMs += 2 * JobProgressMonitor.WINDOW_MS;
+            monitor.beginIteration(nowMs);
+            monitor.report(JOB, new Progress(0, 1, piece * 100), FEEDERS);
+        }
+
+        assertThat(monitor.tryAdmitWrite(FEEDERS, 1 << 20)).isTrue();
+        assertThat(monitor.tryAdmitWrite(FEEDERS, WRITE_BYTES)).isFalse();
+    }
+
+    @Test
     void writersAreReleasedIfSlowingThemDoesNotHelp() {
-        for (int window = 0; window < 8; window++) {
+        for (int window = 0; window < JobProgressMonitor.MAX_WINDOWS_AT_LOWEST_RATE + 5; window++) {
             assertThat(runWindows(1, 1)).isGreaterThan(OFFERED_BYTES_PER_MS / JobProgressMonitor.MAX_SLOWDOWN - 10);
         }
 

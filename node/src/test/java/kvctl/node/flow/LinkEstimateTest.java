@@ -29,6 +29,17 @@ class LinkEstimateTest {
         assertThat(link.pieceBytes(4)).isEqualTo(6_250);
     }
 
+    @Test
+    void wideLinkGetsNoWindowWhenItsRoundTripGrows() {
+        LinkEstimate link = new LinkEstimate();
+        link.record(10_000, 0, 1);
+        link.record(200_000, 0, 1);
+        for (int i = 0; i < 30; i++) {
+            link.record(200_000, 0, 400);
+        }
+        assertThat(link.windowBytes()).isEqualTo(Long.MAX_VALUE);
+    }
+
     /** Both replies can wait behind the peer's own data, and then arrive together. */
     @Test
     void A14_firstLargeValuesWithASmallGapDoNotProveALinkWide() {

@@ -1,0 +1,107 @@
+package kvctl.node.core;
+
+import java.util.List;
+import java.util.function.IntPredicate;
+import kvctl.node.control.DiskSpaceTracker;
+import kvctl.node.flow.CopyPacer;
+import kvctl.node.flow.JobProgressMonitor.Progress;
+import kvctl.node.flow.JobProgressMonitor.Writers;
+import kvctl.node.flow.ReplicationWindow;
+import kvctl.raft.Message;
+import kvctl.raft.Outbox;
+
+/** Passes Raft's messages to the transport, and applies flow control. Only the node's event loop thread uses this class. */
+final class RaftOutbox implements Outbox {
+    private final Outbox transport;
+    private final DiskSpaceTracker watermarks;
+    private final CopyPacer pacer;
+    private final ReplicationWindow window;
+    private final IntPredicate isSlowPeer;
+    private Outbox observer = (groupId, to, message) -> {};
+
+    RaftOutbox(
+            Outbox transport,
+            DiskSpaceTracker watermarks,
+            CopyPacer pacer,
+            ReplicationWindow window,
+            IntPredicate isSlowPeer) {
+        this.transport = transport;
+        this.watermarks = watermarks;
+        this.pacer = pacer;
+        this.window = window;
+        this.isSlowPeer = isSlowPeer;
+    }
+
+    /** Sets an observer that sees each message before it is sent. */
+    void setObserver(Outbox newObserver) {
+        observer = newObserver;
+    }
+
+    /**
+     * Sends a Raft message unless the recipient has no disk space for it. Raft treats such a drop like any other
+     * message loss (HAZARDS D12).
+     */
+    @Override
+    public void send(int groupId, int to, Message message) {
+        if (watermarks.shouldSendRaftMessage(to, message)) {
+            observer.send(groupId, to, message);
+            long bytes = message.payloadBytes();
+            if (pacer.shouldMeasure(to, bytes)) {
+                pacer.sendAndMeasure(to, bytes, () -> transport.send(groupId, to, message));
+            } else {
+                transport.send(groupId, to, message);
+            }
+        }
+    }
+
+    @Override
+    public int pieceBytes(int to, int usualBytes, int maxBytes) {
+        return Math.min(
+                pacer.maxPieceBytes(to, 1), CopyPacer.bytesForDistance(pacer.roundTripMs(to), usualBytes, maxBytes));
+    }
+
+    @Override
+    public boolean tryStartPiece(int groupId, int to) {
+        return pacer.tryStartPiece(List.of(groupId, to), to);
+    }
+
+    @Override
+    public boolean tryStartSnapshotChunk(int groupId, int to) {
+        return pacer.tryStartBackgroundPiece(List.of(groupId, to), to);
+    }
+
+    @Override
+    public void chargePiece(int to, long bytes) {
+        // A piece for a full node is dropped, and must not hold up the other copies.
+        if (watermarks.freeSpaceLevelOf(to) != DiskSpaceTracker.Level.NONE) {
+            pacer.chargePiece(to, bytes);
+        }
+    }
+
+    /** Writers are not slowed for a follower whose own disk or link is the obstacle. */
+    @Override
+    public void onCopyProgress(int groupId, int to, long sentBytes, long appendedBytes) {
+        boolean isHealthy = isWorthWaitingFor(to) && !pacer.isOnlySaturatedLink(to);
+        pacer.budget()
+                .progress()
+                .report(
+                        List.of(groupId, to),
+                        new Progress(0, sentBytes, appendedBytes),
+                        isHealthy ? Writers.ofGroup(groupId) : null);
+    }
+
+    @Override
+    public int reserveEntryBytes(int groupId, int to, long bytesInFlight, int maxBytes) {
+        return window.reserve(groupId, to, bytesInFlight, maxBytes);
+    }
+
+    @Override
+    public long capacityBytes(int to) {
+        return transport.capacityBytes(to);
+    }
+
+    @Override
+    public boolean isWorthWaitingFor(int peerId) {
+        return watermarks.freeSpaceLevelOf(peerId) != DiskSpaceTracker.Level.NONE && !isSlowPeer.test(peerId);
+    }
+}
