@@ -148,6 +148,11 @@ public final class SimServer extends SimProcess {
     /** The time that the current iteration has worked, which passes after the iteration. */
     private long workUs;
 
+    /** The time that the event loop takes to read a row of the tables, and the total that it has been charged. */
+    private long loopNsPerRow;
+
+    private long chargedReadNs;
+
     private long placementIntervalMs;
     private long latencyRoundMs;
     private PlacementLog placementLog = message -> {};
@@ -223,6 +228,13 @@ public final class SimServer extends SimProcess {
         chargedBytes = receivedBytes + uplink().sentBytes();
     }
 
+    /** Makes each row that the event loop reads from the tables take virtual time. */
+    void setLoopNsPerRow(long ns) {
+        loopNsPerRow = ns;
+        disk.setReadLatencyNs(ns);
+        chargedReadNs = disk.readWaitNs();
+    }
+
     /** Makes this node act as if one of its peers ran a release with the given protocol version. */
     void setOldestPeerVersion(int version) {
         oldestPeerVersion = version;
@@ -260,7 +272,7 @@ public final class SimServer extends SimProcess {
         runStepHandlingFailures(() -> {
             StorageIdentity identity = new StorageIdentity(topology.cluster(), self.name(), self.id());
             disk.setScheduler(new BackgroundThread());
-            disk.setReadLatencyNs(limits.readLatencyNs());
+            disk.setReadLatencyNs(loopNsPerRow > 0 ? loopNsPerRow : limits.readLatencyNs());
             disk.setReadDevice(new ReadDevice());
             storage = Storage.openSimulated(disk, identity, diskIncarnation, limits.storage());
             memoryBudget = new MemoryBudget(self.settings().heapBytes());
@@ -603,7 +615,9 @@ public final class SimServer extends SimProcess {
             } else if (phase == IterationDriver.Phase.RESPONDED) {
                 long trafficBytes = receivedBytes + uplink().sentBytes();
                 workUs = (trafficBytes - chargedBytes) * loopNsPerByte / 1000;
+                workUs += loopNsPerRow > 0 ? (disk.readWaitNs() - chargedReadNs) / 1000 : 0;
                 chargedBytes = trafficBytes;
+                chargedReadNs = disk.readWaitNs();
                 // Check the cluster's invariants before a later step can crash this node, because peers are about to
                 // act on
                 // the messages just sent.
@@ -612,7 +626,7 @@ public final class SimServer extends SimProcess {
         }
     }
 
-    /** Delays the prefetches as the injected faults require. Reads on the event loop take no virtual time. */
+    /** Delays the prefetches as the injected faults require. */
     private final class ReadDevice implements SimulatedReads.Device {
         @Override
         public long nowMs() {

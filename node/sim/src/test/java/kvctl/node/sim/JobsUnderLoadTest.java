@@ -15,6 +15,8 @@ import kvctl.node.kv.KvStateMachine;
 import kvctl.node.migration.MigrationLimits;
 import kvctl.node.placement.PlacementManager;
 import kvctl.node.sim.SustainedLoad.Kind;
+import kvctl.node.sim.SustainedLoad.Order;
+import kvctl.node.sim.SustainedLoad.ReadLevel;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Response;
@@ -27,18 +29,22 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Runs each background job during a load that saturates the nodes until the job has finished (HAZARDS A15). The event
- * loops are charged for their traffic, so the job and the clients compete for them.
+ * loops are charged for their traffic and their reads, so the job and the clients compete for them.
  */
 @Tag("ci")
-final class JobsUnderLoadTest {
+public final class JobsUnderLoadTest {
     private static final int SHARDS = 2;
     private static final int LOG_BYTES = 1 << 20;
     private static final int WARM_UP_MS = 2_000;
+    private static final int PRELOADED_VALUE_BYTES = 2_000;
     private static final int STEP_MS = 10;
-    private static final int CLIENT_TIMEOUT_MS = 15_000;
+    private static final int CLIENT_TIMEOUT_MS = 30_000;
 
     /** A migration copies about 1 MB per second here, and the rows that were inserted meanwhile are copied twice. */
     private static final int MAX_JOB_MS = 60_000;
+
+    /** Such a migration fills an uplink of 2 Mbit/s for about a minute. */
+    private static final int MAX_NARROW_JOB_MS = 90_000;
 
     private static final int MAX_ELECTIONS = 2;
 
@@ -48,6 +54,8 @@ final class JobsUnderLoadTest {
     /** A saturated node handles 10 MB of traffic per second, which keeps the simulated data small. */
     private static final long LOOP_NS_PER_BYTE = 100;
 
+    private static final long UNCACHED_ROW_NS = 200_000;
+
     /** A narrow uplink carries this much less than the loop handles. */
     private static final int NARROWING = 4;
 
@@ -56,6 +64,7 @@ final class JobsUnderLoadTest {
         NEW_REPLICA,
         MIGRATION,
         BACKUP,
+        VERIFICATION,
         EXPIRY
     }
 
@@ -63,37 +72,52 @@ final class JobsUnderLoadTest {
         NONE,
         SLOW_SYNCS,
         DISTANCE,
-        NARROW_UPLINKS
+        NARROW_UPLINKS,
+
+        /** Uplinks of 2 Mbit/s, on which the load queues several seconds of large values. */
+        VERY_NARROW_UPLINKS
     }
 
-    record Case(Job job, Kind load, Fault fault, boolean isOneShard) {}
+    enum Spread {
+        ONE_SHARD,
+        ALL_SHARDS
+    }
+
+    public record Case(Job job, Kind load, Fault fault, Spread spread, Order order, ReadLevel level) {
+        boolean isVeryNarrow() {
+            return fault == Fault.VERY_NARROW_UPLINKS;
+        }
+
+        int clients() {
+            return isVeryNarrow() ? 16 : 256;
+        }
+
+        int valueBytes() {
+            return isVeryNarrow() ? 20_000 : PRELOADED_VALUE_BYTES;
+        }
+
+        int preloadedKeys() {
+            return SustainedLoad.HOT_KEYS / (isVeryNarrow() ? 4 : 1);
+        }
+    }
 
     private SimKvCluster cluster;
     private KvClient client;
+    private SustainedLoad.Keys keys;
     private SustainedLoad load;
     private long peakDiskBytes;
 
-    private static Stream<Case> allCases() {
-        return Stream.of(Job.values())
-                .flatMap(job -> Stream.of(Kind.values())
-                        .flatMap(kind -> Stream.of(Fault.values())
-                                .flatMap(fault -> Stream.of(
-                                        new Case(job, kind, fault, false), new Case(job, kind, fault, true)))));
+    static List<Case> pairs() {
+        return PairwiseCases.generate(Case.class);
     }
 
-    /** Returns a Latin square, in which each job, load and fault meets each other one. */
-    static Stream<Case> pairs() {
-        return allCases().filter(each -> {
-            int sum = each.job().ordinal() + each.load().ordinal();
-            return each.fault().ordinal() == sum % Fault.values().length
-                    && each.isOneShard()
-                            == (each.load().ordinal() % 2 == each.job().ordinal() / 2 % 2);
-        });
-    }
-
+    /** Returns the other combinations of a job, a load and a fault. */
     static Stream<Case> remainingCases() {
-        List<Case> pairs = pairs().toList();
-        return allCases().filter(each -> !pairs.contains(each));
+        return pairs().stream()
+                .flatMap(pair -> Stream.of(Fault.values())
+                        .filter(fault -> fault != pair.fault())
+                        .map(fault ->
+                                new Case(pair.job(), pair.load(), fault, pair.spread(), pair.order(), pair.level())));
     }
 
     @ParameterizedTest
@@ -103,7 +127,7 @@ final class JobsUnderLoadTest {
         if (test.job() == Job.RETURNING_FOLLOWER) {
             cluster.crashNode(findFollower());
         }
-        load.start();
+        load.start(test.clients(), Runnable::run);
         cluster.runFor(WARM_UP_MS);
         long startTerm = leaderStatus().currentTerm();
         long startMs = nowMs();
@@ -116,7 +140,7 @@ final class JobsUnderLoadTest {
             assertThat(load.failures()).isEmpty();
             assertThat(nowMs() - startMs)
                     .as("the time of the job in %s", cluster)
-                    .isLessThan(MAX_JOB_MS);
+                    .isLessThan(test.isVeryNarrow() ? MAX_NARROW_JOB_MS : MAX_JOB_MS);
         } while (!isFinished.getAsBoolean());
         cluster.runFor(1_000);
 
@@ -151,24 +175,30 @@ final class JobsUnderLoadTest {
         client = cluster.newClient().kv();
         reconfigure(new Change.Move(1, "g1"));
         SimAdmin.awaitMigrations(cluster, MAX_JOB_MS);
-        load = new SustainedLoad(cluster, test.load(), test.isOneShard() ? "{one}" : "all");
+        String prefix = test.spread() == Spread.ONE_SHARD ? "{one}" : "all";
+        keys = new SustainedLoad.Keys(List.of(prefix), test.preloadedKeys(), test.order());
+        load = new SustainedLoad(test.level().applyTo(cluster.newClient().kv()), test.load(), keys, test.valueBytes());
         preload(test.job() == Job.EXPIRY ? Duration.ofMillis(WARM_UP_MS) : null);
         for (SimServer server : cluster.servers()) {
             server.setLoopNsPerByte(LOOP_NS_PER_BYTE);
+            if (test.load() == Kind.UNCACHED_READS) {
+                server.setLoopNsPerRow(UNCACHED_ROW_NS);
+            }
             switch (test.fault()) {
                 case NONE -> {}
                 case SLOW_SYNCS -> server.setMinSyncMs(10);
                 case DISTANCE -> cluster.network().setPropagationDelayUs(15_000);
                 case NARROW_UPLINKS -> server.uplink().setRate(1_000_000_000 / LOOP_NS_PER_BYTE / NARROWING);
+                case VERY_NARROW_UPLINKS -> server.uplink().setRate(250_000);
             }
         }
     }
 
     private void preload(Duration ttl) {
-        byte[] value = new byte[SustainedLoad.VALUE_BYTES];
+        byte[] value = new byte[PRELOADED_VALUE_BYTES];
         cluster.await(
-                CompletableFuture.allOf(IntStream.range(0, SustainedLoad.PRELOADED_KEYS)
-                        .mapToObj(load::key)
+                CompletableFuture.allOf(IntStream.range(0, keys.preloaded())
+                        .mapToObj(keys::key)
                         .map(key -> ttl == null ? client.putAsync(key, value) : client.putAsync(key, value, ttl))
                         .toArray(CompletableFuture<?>[]::new)),
                 CLIENT_TIMEOUT_MS);
@@ -210,11 +240,8 @@ final class JobsUnderLoadTest {
                 yield () -> leaderStatus().members().voterNodeIds().contains(4);
             }
             case MIGRATION -> moveShard();
-            case BACKUP -> {
-                List<CompletableFuture<?>> shards = new ArrayList<>();
-                IntStream.range(0, SHARDS).forEach(shard -> shards.add(readPages(shard, 0, 0, new byte[0])));
-                yield () -> shards.stream().allMatch(shard -> shard.isDone() && shard.join() == null);
-            }
+            case BACKUP -> readShards(0);
+            case VERIFICATION -> readShards(1, 2, 3);
             case EXPIRY -> {
                 cluster.runFor(WARM_UP_MS);
                 yield () -> !leaderStateMachine().shardClocks().hasExpiredRows();
@@ -242,9 +269,18 @@ final class JobsUnderLoadTest {
 
     /** The move has finished once the source has deleted the shard. */
     private BooleanSupplier moveShard() {
-        int shard = Shards.forKey(load.key(0), SHARDS);
+        int shard = Shards.forKey(keys.key(0), SHARDS);
         reconfigure(new Change.Move(shard, "g2"));
         return () -> leaderStateMachine().shardStates().stream().noneMatch(state -> state.shardId() == shard);
+    }
+
+    /** Reads a snapshot of each shard from each of the given nodes. Node 0 is the leader. */
+    private BooleanSupplier readShards(int... nodeIds) {
+        List<CompletableFuture<?>> reads = new ArrayList<>();
+        for (int nodeId : nodeIds) {
+            IntStream.range(0, SHARDS).forEach(shard -> reads.add(readPages(shard, nodeId, 0, new byte[0])));
+        }
+        return () -> reads.stream().allMatch(read -> read.isDone() && read.join() == null);
     }
 
     private CompletableFuture<Void> readPages(int shard, int nodeId, long viewId, byte[] from) {

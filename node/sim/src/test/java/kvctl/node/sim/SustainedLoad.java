@@ -3,111 +3,167 @@ package kvctl.node.sim;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
-import java.util.random.RandomGenerator;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 import kvctl.client.KvClient;
 import kvctl.client.Reads;
 import kvctl.protocol.Txn;
 
-/** A closed-loop load that saturates a simulated cluster, and continues for as long as the simulation runs. */
-final class SustainedLoad {
-    static final int VALUE_BYTES = 2_000;
-    static final int PRELOADED_KEYS = 1_000;
+/**
+ * A closed-loop load on a simulated or real cluster, which continues until its client is closed. It uses only released
+ * API, so it also runs with the client of an earlier release. This class is thread-safe.
+ */
+public final class SustainedLoad {
+    /** The number of preloaded keys that are overwritten, or read from the cache. */
+    public static final int HOT_KEYS = 1_000;
 
-    private static final int CLIENTS = 256;
     private static final int APPENDS_PER_KEY = 4;
     private static final int SCAN_ROWS = 4;
+    private static final int ROW_OVERHEAD_BYTES = 100;
 
     /** The request that the clients repeat. */
-    enum Kind {
+    public enum Kind {
         OVERWRITES,
-        RANDOM_INSERTS,
-        ASCENDING_INSERTS,
+        INSERTS,
         APPENDS,
         EXPIRING_INSERTS,
         TRANSACTIONS,
         SCANS,
-        LINEARIZABLE_READS,
-        LEASE_READS,
-        STALE_READS
+        CACHED_READS,
+        UNCACHED_READS;
+
+        public boolean isWrite() {
+            return compareTo(SCANS) < 0;
+        }
+    }
+
+    /** The order in which the clients choose their keys. */
+    public enum Order {
+        RANDOM,
+        ASCENDING
+    }
+
+    /** The consistency level of the reads. */
+    public enum ReadLevel {
+        LINEARIZABLE(Reads.LINEARIZABLE),
+        LEASE(Reads.LEASE),
+        STALE(Reads.STALE);
+
+        private final Reads reads;
+
+        ReadLevel(Reads reads) {
+            this.reads = reads;
+        }
+
+        public KvClient applyTo(KvClient client) {
+            return client.with(reads);
+        }
+    }
+
+    /**
+     * The keys of a load.
+     *
+     * @param prefixes the prefixes that the keys use in turn; a hash tag selects a shard
+     * @param preloaded the number of keys that exist before the load starts, which have the lowest numbers
+     */
+    public record Keys(List<String> prefixes, int preloaded, Order order) {
+        public byte[] prefix(long number) {
+            return prefixes.get((int) (number % prefixes.size())).getBytes(US_ASCII);
+        }
+
+        public byte[] key(long number) {
+            String prefix = prefixes.get((int) (number % prefixes.size()));
+            return String.format(Locale.ROOT, "%s%012d", prefix, number).getBytes(US_ASCII);
+        }
+
+        /** Returns the number of the key for a request, which is less than {@code bound}. */
+        long choose(long request, long bound) {
+            return order == Order.ASCENDING ? request % bound : new SplittableRandom(request).nextLong(bound);
+        }
     }
 
     private final KvClient client;
     private final Kind kind;
-    private final String prefix;
-    private final RandomGenerator random;
-    private final byte[] value = new byte[VALUE_BYTES];
-    private final List<Throwable> failures = new ArrayList<>();
-    private long sent;
-    private long completed;
+    private final Keys keys;
+    private final byte[] value;
+    private final List<Throwable> failures = new CopyOnWriteArrayList<>();
+    private final AtomicLong sent = new AtomicLong();
+    private final AtomicLong completed = new AtomicLong();
+
+    /** Creates a load that has not started. Its reads have the client's consistency level. */
+    public SustainedLoad(KvClient client, Kind kind, Keys keys, int valueBytes) {
+        this.client = client;
+        this.kind = kind;
+        this.keys = keys;
+        this.value = new byte[valueBytes];
+    }
 
     /**
-     * Creates a load that has not started.
+     * Starts the clients. A client stops at its first failure.
      *
-     * @param prefix the prefix of all keys, which puts them into one shard if it is a hash tag
+     * @param thinkTime runs a client's next request, at once or after a delay
      */
-    SustainedLoad(SimKvCluster cluster, Kind kind, String prefix) {
-        this.client = cluster.newClient().kv();
-        this.kind = kind;
-        this.prefix = prefix;
-        this.random = cluster.simulation().newRandom("sustained load");
-    }
-
-    /** Returns a key. The preloaded keys have the lowest numbers. */
-    byte[] key(long number) {
-        return String.format(Locale.ROOT, "%s%012d", prefix, number).getBytes(US_ASCII);
-    }
-
-    void start() {
-        for (int i = 0; i < CLIENTS; i++) {
-            sendNext();
+    public void start(int clients, Executor thinkTime) {
+        for (int i = 0; i < clients; i++) {
+            sendNext(thinkTime);
         }
     }
 
-    private void sendNext() {
-        send().whenComplete((result, failure) -> {
+    private void sendNext(Executor thinkTime) {
+        send(sent.getAndIncrement()).whenComplete((result, failure) -> {
             if (failure == null) {
-                completed++;
-                sendNext();
+                completed.incrementAndGet();
+                thinkTime.execute(() -> sendNext(thinkTime));
             } else {
                 failures.add(failure);
             }
         });
     }
 
-    private CompletableFuture<?> send() {
-        byte[] existing = key(random.nextInt(PRELOADED_KEYS));
-        long next = PRELOADED_KEYS + sent++;
+    private CompletableFuture<?> send(long request) {
         return switch (kind) {
-            case OVERWRITES -> client.putAsync(existing, value);
-            case RANDOM_INSERTS -> client.putAsync(key(PRELOADED_KEYS + random.nextLong(1L << 36)), value);
-            case ASCENDING_INSERTS -> client.putAsync(key(next), value);
-            case APPENDS -> client.appendAsync(key(PRELOADED_KEYS + next / APPENDS_PER_KEY), value);
-            case EXPIRING_INSERTS -> client.putAsync(key(next), value, Duration.ofSeconds(1));
-            case TRANSACTIONS -> client.txnAsync(Txn.of(Txn.Write.put(existing, value)));
-            case SCANS ->
-                client.scan(prefix.getBytes(US_ASCII), existing, SCAN_ROWS).rest();
-            case LINEARIZABLE_READS -> client.with(Reads.LINEARIZABLE).getAsync(existing);
-            case LEASE_READS -> client.with(Reads.LEASE).getAsync(existing);
-            case STALE_READS -> client.with(Reads.STALE).getAsync(existing);
+            case OVERWRITES -> client.putAsync(hotKey(request), value);
+            case INSERTS -> client.putAsync(newKey(request), value);
+            case APPENDS -> client.appendAsync(newKey(request / APPENDS_PER_KEY), value);
+            case EXPIRING_INSERTS -> client.putAsync(newKey(request), value, Duration.ofSeconds(1));
+            case TRANSACTIONS -> client.txnAsync(Txn.of(Txn.Write.put(hotKey(request), value)));
+            case SCANS -> {
+                long from = keys.choose(request, keys.preloaded());
+                yield client.scan(keys.prefix(from), keys.key(from), SCAN_ROWS).rest();
+            }
+            case CACHED_READS -> client.getAsync(hotKey(request));
+            case UNCACHED_READS -> client.getAsync(keys.key(keys.choose(request, keys.preloaded())));
         };
     }
 
-    long completedRequests() {
-        return completed;
+    private byte[] hotKey(long request) {
+        return keys.key(keys.choose(request, Math.min(HOT_KEYS, keys.preloaded())));
+    }
+
+    private byte[] newKey(long request) {
+        return keys.key(keys.preloaded() + keys.choose(request, 1L << 36));
+    }
+
+    public long completedRequests() {
+        return completed.get();
     }
 
     /** Returns an upper bound on the data that the load has added for good. */
-    long insertedBytes() {
-        boolean grows = List.of(Kind.RANDOM_INSERTS, Kind.ASCENDING_INSERTS, Kind.APPENDS)
-                .contains(kind);
-        return grows ? sent * (VALUE_BYTES + 100) : 0;
+    public long insertedBytes() {
+        long rows = switch (kind) {
+            case INSERTS, APPENDS -> sent.get();
+            case OVERWRITES, TRANSACTIONS -> Math.min(sent.get(), HOT_KEYS);
+            default -> 0;
+        };
+        return rows * (value.length + ROW_OVERHEAD_BYTES);
     }
 
-    List<Throwable> failures() {
+    public List<Throwable> failures() {
         return failures;
     }
 }
