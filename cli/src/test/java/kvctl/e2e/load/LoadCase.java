@@ -126,7 +126,9 @@ public record LoadCase(
         if (values == Values.SMALL) {
             return 500;
         }
-        return hasNarrowUplinks() ? 20_000 : 10_000;
+        // A value must reach all followers within the election timeout, and one node may lead both groups of a
+        // migration.
+        return hasNarrowUplinks() && job != Job.MIGRATION ? 20_000 : 10_000;
     }
 
     /** Returns the number of clients. Their requests must be able to cross a narrow link within the timeout. */

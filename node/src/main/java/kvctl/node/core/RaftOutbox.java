@@ -81,7 +81,7 @@ final class RaftOutbox implements Outbox {
     /** Writers are not slowed for a follower whose own disk or link is the obstacle. */
     @Override
     public void onCopyProgress(int groupId, int to, long sentBytes, long appendedBytes) {
-        boolean isHealthy = isWorthWaitingFor(to) && !pacer.isOnlySaturatedLink(to);
+        boolean isHealthy = isWorthWaitingFor(to) && !pacer.isOnlyNarrowLink(to);
         pacer.budget()
                 .progress()
                 .report(

@@ -161,9 +161,13 @@ public final class CopyPacer {
         }
     }
 
-    /** Returns whether the link to a peer is the only recently saturated one, so that the cause lies at that peer. */
-    public boolean isOnlySaturatedLink(int to) {
+    /**
+     * Returns whether the link to a peer is narrow and the only recently saturated one, so that the cause lies at that peer.
+     * A wide link also seems saturated while the peer handles large pieces.
+     */
+    public boolean isOnlyNarrowLink(int to) {
         return links.containsKey(to)
+                && links.get(to).estimate.isNarrow()
                 && links.entrySet().stream()
                         .allMatch(each -> (nowMs - each.getValue().saturatedMs < IDLE_MS) == (each.getKey() == to));
     }

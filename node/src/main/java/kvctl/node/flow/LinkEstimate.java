@@ -115,6 +115,11 @@ final class LinkEstimate {
         return limitedSamples >= MIN_SATURATED_SAMPLES;
     }
 
+    /** Returns whether a slice of background work would occupy the link for longer than a piece should. */
+    boolean isNarrow() {
+        return transmissionMs(BackgroundBudget.SLICE_BYTES) > MIN_PIECE_MS;
+    }
+
     /** Returns whether pieces cross the link so quickly that they delay nothing. */
     boolean isFast() {
         return best != null && best.ms <= MAX_FAST_MS;

@@ -88,6 +88,14 @@ public final class JobsUnderLoadTest {
             return fault == Fault.VERY_NARROW_UPLINKS;
         }
 
+        /**
+         * A simulated uplink is a single queue, in which a page of a backup would block the heartbeats for seconds. TCP shares
+         * the link instead, so only the test on real nodes has these cases.
+         */
+        boolean isModelled() {
+            return !isVeryNarrow() || (job != Job.BACKUP && job != Job.VERIFICATION);
+        }
+
         int clients() {
             return isVeryNarrow() ? 16 : 256;
         }
@@ -108,16 +116,19 @@ public final class JobsUnderLoadTest {
     private long peakDiskBytes;
 
     static List<Case> pairs() {
-        return PairwiseCases.generate(Case.class);
+        return PairwiseCases.generate(Case.class).stream()
+                .filter(Case::isModelled)
+                .toList();
     }
 
     /** Returns the other combinations of a job, a load and a fault. */
     static Stream<Case> remainingCases() {
-        return pairs().stream()
+        return PairwiseCases.generate(Case.class).stream()
                 .flatMap(pair -> Stream.of(Fault.values())
                         .filter(fault -> fault != pair.fault())
                         .map(fault ->
-                                new Case(pair.job(), pair.load(), fault, pair.spread(), pair.order(), pair.level())));
+                                new Case(pair.job(), pair.load(), fault, pair.spread(), pair.order(), pair.level())))
+                .filter(Case::isModelled);
     }
 
     @ParameterizedTest
@@ -278,9 +289,18 @@ public final class JobsUnderLoadTest {
     private BooleanSupplier readShards(int... nodeIds) {
         List<CompletableFuture<?>> reads = new ArrayList<>();
         for (int nodeId : nodeIds) {
-            IntStream.range(0, SHARDS).forEach(shard -> reads.add(readPages(shard, nodeId, 0, new byte[0])));
+            IntStream.range(0, SHARDS).forEach(shard -> reads.add(readShard(shard, nodeId)));
         }
         return () -> reads.stream().allMatch(read -> read.isDone() && read.join() == null);
+    }
+
+    /** Like the command, this starts again if a follower cannot reach its leader in time. */
+    private CompletableFuture<Void> readShard(int shard, int nodeId) {
+        return readPages(shard, nodeId, 0, new byte[0])
+                .exceptionallyCompose(
+                        failure -> KvClient.failure(failure).code().retryable()
+                                ? readShard(shard, nodeId)
+                                : CompletableFuture.failedFuture(failure));
     }
 
     private CompletableFuture<Void> readPages(int shard, int nodeId, long viewId, byte[] from) {
