@@ -319,7 +319,7 @@ public final class NodeCore {
         } else if (message instanceof ControlMessage.Ping ping
                 && ping.isReply()
                 && ping.round() == CopyPacer.PING_ROUND) {
-            pacer.onPingReply(from, ping);
+            pacer.onPingReply(from, ping, load.syncMs());
         } else if (message instanceof ControlMessage.OfPlacement placementMessage) {
             placement.handleMessage(from, placementMessage, nowMs);
         } else {

@@ -248,7 +248,8 @@ public final class CopyPacer {
         sender.send(to, new Ping(PING_ROUND, 2 * id + 1, false));
     }
 
-    public void onPingReply(int from, Ping reply) {
+    /** Completes a measurement, given the time that a sync of this node takes. */
+    public void onPingReply(int from, Ping reply, long syncMs) {
         Link link = links.get(from);
         long id = reply.sentMs() / 2;
         if (link == null) {
@@ -264,7 +265,10 @@ public final class CopyPacer {
             measurement.roundTripMs = elapsedMs;
         } else if (link.measurements.remove().roundTripMs >= 0) {
             link.estimate.record(
-                    measurement.bytes, Math.max(0, elapsedMs - measurement.roundTripMs), measurement.roundTripMs);
+                    measurement.bytes,
+                    Math.max(0, elapsedMs - measurement.roundTripMs),
+                    measurement.roundTripMs,
+                    syncMs);
             link.saturatedMs = link.estimate.isSaturated() ? nowMs : link.saturatedMs;
             if (id >= firstIdOfTurn && ++repliesOfTurn == nextId - firstIdOfTurn) {
                 nextTurnMs = nowMs;

@@ -25,6 +25,7 @@ final class LinkEstimate {
     private static final int CAUTIOUS_SAMPLES = 3;
 
     private static final int MAX_FAST_MS = 2;
+    private static final int MIN_SLOW_SYNC_MS = 5;
     private static final int MIN_SATURATED_SAMPLES = 5;
 
     /** The largest segment that TCP passes to a network interface or a traffic shaper. */
@@ -45,6 +46,16 @@ final class LinkEstimate {
 
     /** Records that the link has needed {@code transmissionMs} for a message, in addition to its round trip. */
     void record(long bytes, long transmissionMs, long sampledRoundTripMs) {
+        record(bytes, transmissionMs, sampledRoundTripMs, 0);
+    }
+
+    /**
+     * Records a sample whose pings may each have waited for a sync. That wait does not depend on the size of the piece, so it
+     * would keep the pieces small on any link.
+     */
+    void record(long bytes, long gapMs, long sampledRoundTripMs, long syncMs) {
+        long syncWaitMs = syncMs < MIN_SLOW_SYNC_MS ? 0 : Math.min(syncMs, MIN_PIECE_MS);
+        long transmissionMs = Math.max(0, gapMs - syncWaitMs);
         // The minimum rises slowly, so that it follows a longer route but not a passing queue.
         boolean hasGap = transmissionMs > MAX_FAST_MS;
         long riseMs = 1 + (hasGap ? roundTripMs / 8 : 0);
@@ -58,7 +69,7 @@ final class LinkEstimate {
             lastLongGapCount = sampleCount;
         }
         // TCP may send both pings in one segment with the piece. The transmission then appears as a longer round trip.
-        Sample atMost = new Sample(bytes, transmissionMs + sampledRoundTripMs - distanceMs);
+        Sample atMost = new Sample(bytes, transmissionMs + Math.max(0, sampledRoundTripMs - distanceMs - syncWaitMs));
         boolean mayBeTransmission = atMost.ms > MAX_FAST_MS && atMost.ms <= bytes / MIN_BYTES_PER_MS;
         boolean isLimited = hasGap || mayBeTransmission && !isFast();
         limitedSamples = isLimited ? limitedSamples + 1 + bytes / (64 << 10) : 0;

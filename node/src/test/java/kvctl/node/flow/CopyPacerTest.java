@@ -43,7 +43,7 @@ class CopyPacerTest {
             for (int ms : new int[] {roundTripMs + bytes / bytesPerMs - gapMs, gapMs}) {
                 nowMs += ms;
                 pacer.setNowMs(nowMs);
-                pacer.onPingReply(PEER, pings.remove(0));
+                pacer.onPingReply(PEER, pings.remove(0), 0);
             }
         }
     }

@@ -40,6 +40,15 @@ class LinkEstimateTest {
         assertThat(link.windowBytes()).isEqualTo(Long.MAX_VALUE);
     }
 
+    @Test
+    void slowSyncsDoNotKeepThePiecesSmall() {
+        LinkEstimate link = new LinkEstimate();
+        for (int i = 0; i < 10; i++) {
+            link.record(link.pieceBytes(2), 13, 11, 11);
+        }
+        assertThat(link.pieceBytes(2)).isGreaterThan(BackgroundBudget.SLICE_BYTES);
+    }
+
     /** Both replies can wait behind the peer's own data, and then arrive together. */
     @Test
     void A14_firstLargeValuesWithASmallGapDoNotProveALinkWide() {

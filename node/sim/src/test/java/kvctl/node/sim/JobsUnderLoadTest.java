@@ -89,11 +89,14 @@ public final class JobsUnderLoadTest {
         }
 
         /**
-         * A simulated uplink is a single queue, in which a page of a backup would block the heartbeats for seconds. TCP shares
-         * the link instead, so only the test on real nodes has these cases.
+         * A simulated uplink is a single queue, in which a large volume of responses would block the heartbeats for over an
+         * election timeout. TCP shares the link instead, so only the test on real nodes has these cases.
          */
         boolean isModelled() {
-            return !isVeryNarrow() || (job != Job.BACKUP && job != Job.VERIFICATION);
+            if (isVeryNarrow()) {
+                return job != Job.BACKUP && job != Job.VERIFICATION;
+            }
+            return fault != Fault.NARROW_UPLINKS || load != Kind.SCANS;
         }
 
         int clients() {
