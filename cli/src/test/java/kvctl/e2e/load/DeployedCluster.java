@@ -88,6 +88,11 @@ final class DeployedCluster {
         return run(kvctl + "-f - <<END\n" + String.join("\n", commands) + "\nEND");
     }
 
+    /** Sends a signal to a node. The shell's built-in command needs no further package. */
+    void signalNode(int id, String signal) {
+        run("sh -c 'kill -" + signal + " " + pid(id) + "'").join().requireSuccess();
+    }
+
     void runOnHost(int id, String command) {
         run(hostPrefixes.get(id - 1) + " " + command).join().requireSuccess();
     }

@@ -1,5 +1,8 @@
 package kvctl.e2e.load;
 
+import static org.awaitility.Awaitility.await;
+
+import java.time.Duration;
 import kvctl.e2e.load.LoadCase.Fault;
 
 /** Injects the fault of a {@link LoadCase} by means that work with every release. */
@@ -40,12 +43,8 @@ final class LastingFaults {
     void start() {
         switch (test.fault()) {
             case SLOW_LEADER_LINKS -> inject("delay n1 n2,n3 200ms");
-            case STALLED_LEADER_READS -> {
-                tracer.destroy();
-                tracer.onExit().join();
-                delayLeaderReads("600s");
-            }
-            case SLOW_FOLLOWER_DISK -> inject("disk n2 slow 400ms");
+            case STALLED_LEADER_READS -> stallLeaderReads();
+            case SLOW_FOLLOWER_DISK -> inject("disk n2 slow 800ms");
             case CUT_LEADER_LINK -> inject("cut n1 n3");
             default -> {}
         }
@@ -65,8 +64,20 @@ final class LastingFaults {
         cluster.runKvctl(command).join().requireSuccess();
     }
 
+    /** The node is paused while the tracer is replaced, because fast reads in between would turn its prefetching off. */
+    private void stallLeaderReads() {
+        cluster.signalNode(1, "STOP");
+        tracer.destroy();
+        tracer.onExit().join();
+        delayLeaderReads("600s");
+        await().pollInterval(Duration.ofMillis(5))
+                .until(() -> cluster.read("tracer-600s.log").contains("attached"));
+        cluster.signalNode(1, "CONT");
+    }
+
     private void delayLeaderReads(String delay) {
-        String options = "-f -qq -s 0 -e trace=pread64 -e inject=pread64:delay_enter=" + delay;
-        tracer = cluster.start("strace " + options + " -o " + TRACE_LOG + " -p " + cluster.pid(1), "tracer.log");
+        String options = "-f -s 0 -e trace=pread64 -e inject=pread64:delay_enter=" + delay;
+        tracer = cluster.start(
+                "strace " + options + " -o " + TRACE_LOG + " -p " + cluster.pid(1), "tracer-" + delay + ".log");
     }
 }

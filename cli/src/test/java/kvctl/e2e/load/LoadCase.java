@@ -85,6 +85,10 @@ public record LoadCase(
         return fault == Fault.NARROW_UPLINKS;
     }
 
+    boolean hasNarrowLinks() {
+        return hasNarrowUplinks() || job == Job.REPLICA_BEHIND_NARROW_LINK;
+    }
+
     /** Returns the name of the node that the fault makes unable to serve reads, or "none". */
     String faultyNode() {
         return switch (fault) {

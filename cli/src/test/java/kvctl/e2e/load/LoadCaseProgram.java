@@ -139,7 +139,7 @@ public final class LoadCaseProgram {
         long startMs = nowMs();
         long startRequests = load.completedRequests();
         BooleanSupplier isFinished = jobs.start();
-        long maxJobMs = test.hasNarrowUplinks() ? MAX_NARROW_JOB_MS : MAX_JOB_MS;
+        long maxJobMs = test.hasNarrowLinks() ? MAX_NARROW_JOB_MS : MAX_JOB_MS;
         long jobMs = -1;
         long recoveryMs = -1;
         while (jobMs < 0 || recoveryMs < 0) {
