@@ -210,7 +210,7 @@ final class OperationsGuideIT {
         blocks.addFirst(renewal);
         runNextBlockWithoutAuthFailures("--days 365");
         assertThat(Tls.ends(certs, "n1").certificateMs()).isGreaterThan(before.certificateMs());
-        assertNodesPresentTheirCertificateFiles();
+        await().atMost(Duration.ofMinutes(1)).untilAsserted(this::assertNodesPresentTheirCertificateFiles);
     }
 
     private void assertNodesPresentTheirCertificateFiles() throws Exception {

@@ -4,24 +4,28 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import kvctl.protocol.Tls;
 
 /** A periodic task that warns once a day if a node's certificate or its CA expires soon or has expired. */
 final class CertificateExpiryWarning implements Runnable {
-    private final Tls.Ends expiry;
+    private final Supplier<Tls.Ends> currentExpiry;
     private final LongSupplier wallClockMs;
     private final Consumer<String> log;
     private String lastWarningDay = "";
 
-    private CertificateExpiryWarning(Tls.Ends expiry, LongSupplier wallClockMs, Consumer<String> log) {
-        this.expiry = expiry;
+    private CertificateExpiryWarning(Supplier<Tls.Ends> currentExpiry, LongSupplier wallClockMs, Consumer<String> log) {
+        this.currentExpiry = currentExpiry;
         this.wallClockMs = wallClockMs;
         this.log = log;
     }
 
     /** Checks the expiry now, and then every hour until the executor stops, because the wall clock may jump. */
     static void start(
-            Tls.Ends expiry, ScheduledExecutorService executor, LongSupplier wallClockMs, Consumer<String> log) {
+            Supplier<Tls.Ends> expiry,
+            ScheduledExecutorService executor,
+            LongSupplier wallClockMs,
+            Consumer<String> log) {
         CertificateExpiryWarning task = new CertificateExpiryWarning(expiry, wallClockMs, log);
         task.run();
         var unused = executor.scheduleWithFixedDelay(task, 1, 1, TimeUnit.HOURS);
@@ -34,6 +38,7 @@ final class CertificateExpiryWarning implements Runnable {
 
     @Override
     public void run() {
+        Tls.Ends expiry = currentExpiry.get();
         long nowMs = wallClockMs.getAsLong();
         String today = Tls.Ends.day(nowMs);
         if (expiry.isSoon(nowMs) && !today.equals(lastWarningDay)) {

@@ -7,6 +7,8 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -14,6 +16,7 @@ import java.util.function.Consumer;
 import kvctl.net.HostResolver;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.KnownPeers;
+import kvctl.node.auth.NodeCertificate;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.core.DataVersion;
 import kvctl.node.core.NodeCore;
@@ -151,7 +154,7 @@ public final class Node {
         String name = node.name();
         FaultRegistry faults = new FaultRegistry(
                 node.id(), topology.nodes().size(), node.settings().faults());
-        Tls tls = loadTls(topology, node);
+        NodeCertificate certificate = loadCertificate(topology, node);
         LastBuildFile lastBuild = new LastBuildFile(dataDirectory);
         long versionFloor = loadKeyVersionFloor(dataDirectory);
         MemoryBudget memory = createMemoryBudget(node.settings());
@@ -165,7 +168,7 @@ public final class Node {
             throw ownerProblem == null ? e : new NodeException(ownerProblem);
         }
         NodeIdentity self = new NodeIdentity(
-                topology.cluster(), topology, node, storage.incarnation(), knownPeers, config.access(), tls);
+                topology.cluster(), topology, node, storage.incarnation(), knownPeers, config.access(), certificate);
         NetworkThreads networkThreads = new NetworkThreads(name);
         ExecutorService executor = Executors.newSingleThreadExecutor(new DefaultThreadFactory(name + "-helper", true));
         Inbox inbox = createInbox(memory).withWakeUpExecutor(networkThreads.clients());
@@ -183,7 +186,8 @@ public final class Node {
                 .withOpenFileLimit(maxFiles)
                 .withFaultRegistry(faults)
                 .withForwarding(peers::isReachableWithoutFaults)
-                .withHostMonitor(new HostMonitor(dataDirectory, tls, executor, peers::linkStates, core::dataVersion))
+                .withHostMonitor(
+                        new HostMonitor(dataDirectory, certificate, executor, peers::linkStates, core::dataVersion))
                 .withPeers(networkThreads.peers(), peers::connectNow, peers::recordReply);
         Gateway gateway = Gateway.create(self, server, core, peers::isConnected, networkThreads.clients());
         server.setGateway(
@@ -200,7 +204,11 @@ public final class Node {
             running.closeNetwork(SHUTDOWN_TIMEOUT_MS / NETWORK_CLOSE_DIVISOR);
             throw new NodeException(e.getMessage());
         }
-        running.startServing(config, lastBuild, tls);
+        LOG.info("{}", lastBuild.formatStartupLogLine());
+        if (certificate != null) {
+            running.monitorCertificate(certificate, executor);
+        }
+        running.startServing(config);
         return running;
     }
 
@@ -226,12 +234,8 @@ public final class Node {
     }
 
     /** Starts the event loop and the peer connections, and logs that the node is ready. */
-    private void startServing(StartupConfig config, LastBuildFile lastBuild, @Nullable Tls tls) {
+    private void startServing(StartupConfig config) {
         String name = config.node().name();
-        LOG.info("{}", lastBuild.formatStartupLogLine());
-        if (tls != null) {
-            logCertificateExpiry(tls.ends());
-        }
         loop.start(name + "-loop");
         peers.start();
         LOG.info(
@@ -264,11 +268,22 @@ public final class Node {
                 .orElse(null);
     }
 
-    private void logCertificateExpiry(Tls.Ends expiry) {
+    /** Logs the expiry of the certificate, and polls its files for a renewal. */
+    private void monitorCertificate(NodeCertificate certificate, Executor blockingExecutor) {
+        Tls.Ends expiry = certificate.current().ends();
         if (!expiry.isSoon(System.currentTimeMillis())) {
             LOG.info("{}", CertificateExpiryWarning.describe(expiry));
         }
-        CertificateExpiryWarning.start(expiry, networkThreads.peers(), System::currentTimeMillis, LOG::warn);
+        CertificateExpiryWarning.start(
+                () -> certificate.current().ends(), networkThreads.peers(), System::currentTimeMillis, LOG::warn);
+        pollCertificate(certificate, blockingExecutor);
+    }
+
+    /** Schedules the next poll only after the previous one, so that polls do not pile up behind a slow disk. */
+    private void pollCertificate(NodeCertificate certificate, Executor blockingExecutor) {
+        Runnable poll = () -> CompletableFuture.runAsync(certificate::reloadIfChanged, blockingExecutor)
+                .whenComplete((done, failure) -> pollCertificate(certificate, blockingExecutor));
+        var unused = networkThreads.peers().schedule(poll, NodeCertificate.POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
     }
 
     /** Applies changes in the injected network faults to the messages in flight to and from other nodes. */
@@ -329,21 +344,20 @@ public final class Node {
         }
     }
 
-    private static @Nullable Tls loadTls(Topology topology, Topology.Node node) {
+    private static @Nullable NodeCertificate loadCertificate(Topology topology, Topology.Node node) {
         String directory = topology.service().tls();
         try {
             if (directory.isEmpty()) {
                 return null;
             }
-            if (topology.nodes().size() > 1) {
-                Tls.checkUses(Path.of(directory), node.name());
-            }
+            NodeCertificate certificate = new NodeCertificate(
+                    Path.of(directory), node, topology.nodes().size() > 1);
             // This is only a warning, because the other machines may trust more authorities than this one.
             String missingIssuer = CertificateChains.findMissingIssuer(Path.of(directory), node.name());
             if (missingIssuer != null) {
                 LOG.warn("{}", missingIssuer);
             }
-            return Tls.ofNode(Path.of(directory), node.name());
+            return certificate;
         } catch (NoSuchFileException e) {
             throw new NodeException(node.name() + " has no certificate: " + e.getFile()
                     + " is missing. 'kvctl cluster certs' creates it.");

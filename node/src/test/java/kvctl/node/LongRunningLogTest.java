@@ -27,7 +27,7 @@ class LongRunningLogTest {
         List<String> warnings = new ArrayList<>();
         Tls.Ends expiry = new Tls.Ends(TimeUnit.DAYS.toMillis(90), TimeUnit.DAYS.toMillis(365));
         CertificateExpiryWarning.start(
-                expiry,
+                () -> expiry,
                 channel.eventLoop(),
                 nowMs::get,
                 line -> warnings.add(TimeUnit.MILLISECONDS.toDays(nowMs.get()) + ": " + line));

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param incarnation identifies this node's data directory
  * @param knownPeers the incarnations of the other nodes
  * @param access the policy that maps tokens to roles
- * @param tls the TLS configuration, or null if connections are not encrypted
+ * @param certificate the source of the TLS configuration, or null if connections are not encrypted
  */
 public record NodeIdentity(
         String clusterId,
@@ -31,7 +31,12 @@ public record NodeIdentity(
         long incarnation,
         KnownPeers knownPeers,
         AccessPolicy access,
-        @Nullable Tls tls) {
+        @Nullable NodeCertificate certificate) {
+    /** Returns the TLS configuration for a new connection, or null if connections are not encrypted. */
+    public @Nullable Tls tls() {
+        return certificate == null ? null : certificate.current();
+    }
+
     public int nodeId() {
         return node.id();
     }
@@ -59,7 +64,7 @@ public record NodeIdentity(
 
     /** Returns false if another local user could be listening at a peer's address, and would read the token. */
     public boolean maySendTokenTo(InetSocketAddress peer) {
-        return tls != null
+        return certificate != null
                 || ListeningSocket.isTrustedEndpoint(peer.getAddress().getHostAddress(), peer.getPort());
     }
 

@@ -30,7 +30,7 @@ final class EmbeddedClientTransport implements Transport, ScanBufferLimit {
 
     private final EventLoop eventLoop;
     private final Server server;
-    private final @Nullable Tls tls;
+    private final Supplier<@Nullable Tls> tls;
     private final String localAddress;
     private final long maxLocalResponseBytes;
     private final long requestTimeoutMs;
@@ -54,7 +54,7 @@ final class EmbeddedClientTransport implements Transport, ScanBufferLimit {
             EventLoop eventLoop, Server server, NodeIdentity self, long maxLocalResponseBytes, long requestTimeoutMs) {
         this.eventLoop = eventLoop;
         this.server = server;
-        this.tls = self.tls();
+        this.tls = self::tls;
         this.localAddress = self.node().host() + ":" + self.node().port();
         this.requestTimeoutMs = requestTimeoutMs;
         this.maxLocalResponseBytes = maxLocalResponseBytes;
@@ -174,7 +174,7 @@ final class EmbeddedClientTransport implements Transport, ScanBufferLimit {
                 ? new LoopbackLink(this, server, hello, listener, maxLocalResponseBytes)
                 : new RemoteNodeLinkPair(
                         listener,
-                        each -> new RemoteNodeLink(this, hello, each).startConnecting(address, tls, eventLoop));
+                        each -> new RemoteNodeLink(this, hello, each).startConnecting(address, tls.get(), eventLoop));
     }
 
     @Override

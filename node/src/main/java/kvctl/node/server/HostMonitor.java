@@ -15,6 +15,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
+import kvctl.node.auth.NodeCertificate;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -41,7 +42,7 @@ public final class HostMonitor {
 
     private final Path dataDirectory;
     private final Path backupTimeFile;
-    private final Tls.@Nullable Ends certificateExpiry;
+    private final @Nullable NodeCertificate certificate;
     private final Executor blockingExecutor;
     private final Supplier<List<Vitals.Link>> peerLinks;
     private final IntSupplier dataVersion;
@@ -75,17 +76,17 @@ public final class HostMonitor {
     /**
      * Creates the metrics and loads the time of the last backup from the data directory.
      *
-     * @param tls the node's TLS configuration, or null if connections are not encrypted
+     * @param certificate the node's certificate, or null if connections are not encrypted
      */
     public HostMonitor(
             Path dataDirectory,
-            @Nullable Tls tls,
+            @Nullable NodeCertificate certificate,
             Executor blockingExecutor,
             Supplier<List<Vitals.Link>> peerLinks,
             IntSupplier dataVersion) {
         this.dataDirectory = dataDirectory;
         this.backupTimeFile = dataDirectory.resolve("last-backup");
-        this.certificateExpiry = tls == null ? null : tls.ends();
+        this.certificate = certificate;
         this.blockingExecutor = blockingExecutor;
         this.peerLinks = peerLinks;
         this.dataVersion = dataVersion;
@@ -108,7 +109,7 @@ public final class HostMonitor {
 
     /** Returns the expiry times of the certificates that the node is using, or null if TLS is disabled. */
     public Tls.@Nullable Ends certificateExpiry() {
-        return certificateExpiry;
+        return certificate == null ? null : certificate.current().ends();
     }
 
     public List<Vitals.Link> peerLinkStates() {
@@ -171,7 +172,7 @@ public final class HostMonitor {
                 usage.openFiles(),
                 usage.maxOpenFiles(),
                 lastBackupMs,
-                certificateExpiry,
+                certificateExpiry(),
                 peerLinkStates(),
                 problems,
                 dataVersion.getAsInt()));

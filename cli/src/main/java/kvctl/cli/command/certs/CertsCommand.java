@@ -184,6 +184,9 @@ final class CertsCommand implements Callable<Integer> {
                                     ? topologyDir.relativize(certsDir)
                                     : certsDir)
                             .toString());
+        } else if (!written.isEmpty() && days != null) {
+            shell.printInfo("next  copy the new files to the nodes and clients that need them; a node takes them up");
+            shell.printInfo("      within seconds, but needs a restart under systemd");
         } else if (!written.isEmpty()) {
             shell.printInfo(
                     "next  copy the new files to the nodes and clients that need them, and restart those nodes one by one");

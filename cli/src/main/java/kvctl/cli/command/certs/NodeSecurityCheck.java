@@ -9,7 +9,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.BindSafetyCheck;
-import kvctl.node.certs.HandshakeCheck;
+import kvctl.node.auth.HandshakeCheck;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.CertificateChains;
 import kvctl.protocol.Tls;

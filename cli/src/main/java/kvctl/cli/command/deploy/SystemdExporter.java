@@ -60,7 +60,8 @@ public final class SystemdExporter {
             LoadCredential=data.token:/etc/kvctl/certs/data.token
             LoadCredential=read.token:/etc/kvctl/certs/read.token
             SetCredential=read.token:# This default makes the file optional.
-            Restart=on-failure
+            # A node exits with 0 after SIGHUP, which the hooks of certificate renewals often send.
+            Restart=always
             RestartSec=2
             TimeoutStopSec=30
             LimitNOFILE=65536

@@ -10,8 +10,8 @@ import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 
 /**
- * Reports when the TLS certificates that the running nodes have loaded expire. The files on disk may have been renewed
- * since they were loaded.
+ * Reports when the TLS certificates that the running nodes have loaded expire. The files on disk may
+ * differ, if a node has rejected them or reads copies of them.
  */
 final class CertificateExpiry {
     private CertificateExpiry() {}

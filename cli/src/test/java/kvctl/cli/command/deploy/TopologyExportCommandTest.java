@@ -53,6 +53,13 @@ class TopologyExportCommandTest {
     }
 
     @Test
+    void unitRestartsANodeThatHasExitedAfterSighup() throws Exception {
+        Path file = Files.writeString(home.resolve("lab.yaml"), "nodes: 1");
+        exportForSystemd("-f", file.toString(), "--hosts", "n1=db1");
+        assertThat(Files.readAllLines(home.resolve("out-1/kvctl@.service"))).contains("Restart=always");
+    }
+
+    @Test
     void exportReflectsAddedAndRemovedNodesAndGroups() throws Exception {
         try (FakeNode node = new FakeNode()) {
             node.enableSharding();

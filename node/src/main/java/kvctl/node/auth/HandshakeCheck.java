@@ -1,4 +1,4 @@
-package kvctl.node.certs;
+package kvctl.node.auth;
 
 import java.nio.ByteBuffer;
 import javax.net.ssl.SSLEngine;

@@ -1,0 +1,107 @@
+package kvctl.node.auth;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Tls;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The TLS configuration of a node, which follows the renewals of its certificate and key. Open connections keep the
+ * pair of their handshake. Any thread may call {@link #current}, but only one may call {@link #reloadIfChanged}.
+ */
+public final class NodeCertificate {
+    public static final long POLL_INTERVAL_MS = 1_000;
+
+    private static final Logger LOG = LoggerFactory.getLogger(NodeCertificate.class);
+
+    private final Path directory;
+    private final Topology.Node node;
+    private final boolean hasPeers;
+    private final ByteBuffer authorities;
+    private volatile Tls current;
+
+    /** The contents of the files at the last poll, and when they were last loaded or rejected. */
+    private List<ByteBuffer> polledFiles;
+
+    private List<ByteBuffer> handledFiles;
+
+    /**
+     * Loads the files of a node.
+     *
+     * @param hasPeers whether the node also presents its certificate as a client
+     * @throws IOException if a file is missing or invalid
+     */
+    public NodeCertificate(Path directory, Topology.Node node, boolean hasPeers) throws IOException {
+        this.directory = directory;
+        this.node = node;
+        this.hasPeers = hasPeers;
+        this.authorities = readOrEmpty("ca.pem");
+        this.handledFiles = readFiles();
+        this.polledFiles = handledFiles;
+        this.current = load();
+    }
+
+    public Tls current() {
+        return current;
+    }
+
+    /**
+     * Takes up a changed pair, or warns once that it cannot be used. The files must be equal in two calls in a row, because
+     * a renewal writes them one after the other.
+     */
+    public void reloadIfChanged() {
+        List<ByteBuffer> previousFiles = polledFiles;
+        polledFiles = readFiles();
+        if (!polledFiles.equals(previousFiles) || polledFiles.equals(handledFiles)) {
+            return;
+        }
+        handledFiles = polledFiles;
+        try {
+            current = loadRenewed();
+            LOG.info(
+                    "uses a new certificate, valid until {}",
+                    Tls.Ends.day(current.ends().certificateMs()));
+        } catch (NoSuchFileException e) {
+            LOG.warn("keeps its old certificate: {} is missing", e.getFile());
+        } catch (IOException e) {
+            LOG.warn("keeps its old certificate: {}", e.getMessage());
+        }
+    }
+
+    private Tls loadRenewed() throws IOException {
+        if (!readOrEmpty("ca.pem").equals(authorities)) {
+            throw new IOException("ca.pem has changed, which takes effect only after a restart");
+        }
+        Tls renewed = load();
+        String problem = HandshakeCheck.findProblem(renewed, node.host());
+        if (problem != null) {
+            throw new IOException("the new " + node.name() + ".pem " + problem);
+        }
+        return renewed;
+    }
+
+    private Tls load() throws IOException {
+        if (hasPeers) {
+            Tls.checkUses(directory, node.name());
+        }
+        return Tls.ofNode(directory, node.name());
+    }
+
+    private List<ByteBuffer> readFiles() {
+        return List.of(readOrEmpty(node.name() + ".pem"), readOrEmpty(node.name() + "-key.pem"), readOrEmpty("ca.pem"));
+    }
+
+    private ByteBuffer readOrEmpty(String name) {
+        try {
+            return ByteBuffer.wrap(Files.readAllBytes(directory.resolve(name)));
+        } catch (IOException e) {
+            return ByteBuffer.allocate(0); // Loading the file reports the cause.
+        }
+    }
+}
