@@ -1,6 +1,7 @@
 package kvctl.cli.command.cluster;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,6 +19,7 @@ import kvctl.cli.command.topology.UnappliedChanges;
 import kvctl.cli.core.diagnosis.DomainLossWarning;
 import kvctl.cli.core.diagnosis.IdleNodes;
 import kvctl.cli.core.options.TildeExpansion;
+import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
@@ -39,6 +41,7 @@ import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
+import kvctl.node.topology.TopologyException;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -177,6 +180,7 @@ final class ClusterUpCommand implements Callable<Integer> {
         if (apply && file == null) {
             throw UserException.usage("--apply needs the topology: -f FILE.", null);
         }
+        warnIfFileAdoptsCluster(home);
         TopologyDiff diff =
                 file == null ? null : TopologyDiff.compute(home, file, requestedClusterName(home), basePort, apply);
         if (diff != null) {
@@ -195,6 +199,28 @@ final class ClusterUpCommand implements Callable<Integer> {
         plan.topology().warnings().forEach(shell::printInfo);
         try (PortReservation ports = new PortReservation()) {
             return dryRun ? printPlan(reservePorts(home, plan, ports)) : start(home, plan, ports, waitMs);
+        }
+    }
+
+    /** Warns if the file names a cluster whose last file is in another directory, as two projects' cluster.yaml would. */
+    private void warnIfFileAdoptsCluster(Path home) throws IOException {
+        if (file == null || existingName != null || name != null || !Files.isRegularFile(file)) {
+            return;
+        }
+        ClusterDir dir;
+        try {
+            dir = ClusterDir.of(home, Topology.read(file).cluster());
+        } catch (TopologyException e) {
+            throw TopologyFiles.toConfigError(e);
+        }
+        StoredTopology.Source source = StoredTopology.readSource(dir);
+        if (source != null
+                && !source.file()
+                        .toRealPath()
+                        .getParent()
+                        .equals(file.toRealPath().getParent())) {
+            shell.printWarning("Cluster '" + dir.name() + "' already exists, with the data that it got under "
+                    + source.file() + ". To start a separate cluster, add --name NAME and --base-port auto.");
         }
     }
 
