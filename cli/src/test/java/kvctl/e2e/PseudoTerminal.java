@@ -34,6 +34,10 @@ final class PseudoTerminal implements AutoCloseable {
         return kvctl.withHomeAndEnvironment("", prefix, Map.of("TERM", "xterm")).startCommand(args);
     }
 
+    void resize(int columns, int rows) throws IOException {
+        pty.setSize(new Size(columns, rows));
+    }
+
     /** Types a line, and forgets the earlier output. */
     void enter(String line) throws IOException {
         output.reset();

@@ -44,6 +44,22 @@ final class ReplSessionIT {
         assertThat(kvctl.run("get", "city").assertSuccess().out()).isEqualTo("Delhi, India");
     }
 
+    @Test
+    void firstCommandAfterAResizeUsesTheNewWidth() throws Exception {
+        KvctlRunner.RunningCommand repl = terminal.startCommand(kvctl, "--no-pager");
+        try {
+            terminal.awaitOutput("demo.*> ");
+            terminal.resize(80, 50);
+            terminal.enter("help clog");
+            String help = terminal.awaitOutput("Usage.*Global options");
+            assertThat(help.substring(help.indexOf("Usage"), help.indexOf("Global options"))
+                            .lines())
+                    .allMatch(line -> line.stripTrailing().length() <= 80);
+        } finally {
+            repl.process().destroyForcibly();
+        }
+    }
+
     /** Enters a command, and waits for its result and the next prompt. */
     private void runLine(String line, String resultPattern) throws IOException {
         terminal.enter(line);

@@ -265,6 +265,7 @@ public final class Repl {
                 printPendingNotices();
                 updateConsoleSize();
                 String text = readInput();
+                updateConsoleSize(); // The terminal may have been resized at the prompt.
                 if (text == null || stopRequested || !runInput(text)) {
                     break;
                 }
