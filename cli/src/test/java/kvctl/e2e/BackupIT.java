@@ -99,7 +99,8 @@ final class BackupIT {
         assertThat(Long.parseLong(
                         kvctl.run("ttl", "ending").assertSuccess().out().strip()))
                 .isBetween(3_600L, 7_199L);
-        assertThat(kvctl.run("restore", file).assertExitCode(7).err()).contains("a restore needs an empty one");
+        assertThat(kvctl.run("restore", file).assertExitCode(7).err())
+                .contains("a restore needs an empty one", "--base-port auto");
         kvctl.run("delete", "log").assertSuccess();
         kvctl.run("restore", file, "--missing").assertSuccess();
         kvctl.run("get", "log").assertSuccess();

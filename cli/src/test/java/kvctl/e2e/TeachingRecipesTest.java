@@ -52,6 +52,76 @@ final class TeachingRecipesTest {
         }
     }
 
+    private static void runAll(SimulatedShell kvctl, String... lines) {
+        Stream.of(lines).forEach(line -> kvctl.run(line).assertSuccess());
+    }
+
+    @Test
+    void candidateWhoseVotesAreOnTheirWayIsNotCalledALoser() {
+        try (SimulatedShell kvctl = SimulatedShell.onTerminal(3, 3, home)) {
+            runAll(kvctl, "transfer g1 n1", "put city Delhi", "slow 1000", "delay all 1s");
+            assertThat(kvctl.run("campaign g1 n2").out()).contains("n2 has a majority in term");
+            runAll(kvctl, "sleep 4s");
+            assertThat(kvctl.run("log g1 -n 1").out()).contains("n2 is leader");
+        }
+    }
+
+    @Test
+    void slowMotionIsNamedIfItHoldsUpAnElection() {
+        try (SimulatedShell kvctl = SimulatedShell.onTerminal(3, 3, home)) {
+            runAll(kvctl, "transfer g1 n1", "slow 1000", "delay n2-n3 1s", "kill n1", "sleep 4s");
+            assertThat(kvctl.run("status").out()).containsIgnoringWhitespaces("because of 'slow 1000'");
+        }
+    }
+
+    @Test
+    void oldLeaderOfOneGroupIsShownWithThatGroup() {
+        try (SimulatedShell kvctl = SimulatedShell.onTerminal(3, 3, home)) {
+            runAll(
+                    kvctl,
+                    "transfer g1 n1",
+                    "transfer controller n2",
+                    "slow 1000",
+                    "isolate n1",
+                    "campaign g1 n2",
+                    "sleep 3s");
+            assertThat(kvctl.run("status").out())
+                    .containsPattern("n1 .* old leader of g1")
+                    .doesNotContain("follower, old");
+        }
+    }
+
+    @Test
+    void missingKeyIsNotOfferedAsASimilarKey() {
+        try (SimulatedShell kvctl = SimulatedShell.onTerminal(3, 3, home)) {
+            runAll(kvctl, "transfer g1 n1", "put cities 2", "slow 1000", "isolate n1");
+            kvctl.run("put city Goa --timeout 2s").assertExitCode(6);
+            runAll(kvctl, "heal f1");
+            assertThat(kvctl.run("get city --timeout 10s").assertExitCode(3).err())
+                    .contains("similar keys: cities\n");
+        }
+    }
+
+    @Test
+    void timelineCountsTheLinesThatItShowsAndMergesTheGroups() {
+        try (SimulatedShell kvctl = SimulatedShell.onTerminal(3, 3, home)) {
+            runAll(
+                    kvctl,
+                    "join g2 n1 n2 n3 --wait",
+                    "transfer g1 n1",
+                    "transfer g2 n1",
+                    "isolate n1",
+                    "sleep 3s",
+                    "heal",
+                    "delay all 2ms",
+                    "heal");
+            assertThat(kvctl.run("timeline -n 4").out().lines())
+                    .filteredOn(line -> line.matches("\\d\\d:\\d\\d:.*"))
+                    .hasSize(4);
+            assertThat(kvctl.run("timeline").out()).contains("g1, g2: votes for n1");
+        }
+    }
+
     @Test
     void preCandidateMayCampaignButALeaderMayNot() {
         try (SimulatedShell kvctl = SimulatedShell.onTerminal(3, 3, home)) {

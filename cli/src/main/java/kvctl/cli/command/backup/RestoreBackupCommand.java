@@ -207,8 +207,8 @@ public final class RestoreBackupCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "This cluster has " + keys + " keys, but a restore needs an empty one. Nothing was restored.",
-                    "kvctl cluster up --name NEW starts an empty one; --missing keeps these keys and adds only the "
-                            + "missing ones");
+                    "kvctl cluster up --name NEW --base-port auto -d starts an empty one; --missing keeps these keys and"
+                            + " adds only the missing ones");
         }
     }
 }

@@ -98,14 +98,30 @@ final class ElectionReport {
                 .toList();
     }
 
-    private void print(int candidateId) {
-        List<Integer> voters = findVoters(candidateId);
+    private String describeResult(int candidateId, int votes) {
         NodeSight.Replica replica = replicaOn(candidateId);
         long term = termsByCandidate.get(candidateId);
-        String result = replica.is(Role.LEADER) && replica.term() == term ? " has won" : " has not won";
-        shell.console()
-                .println(map.nodeName(candidateId) + result + " term " + term + " of " + group.name() + ", with "
-                        + voters.size() + " of " + group.nodeIds().size() + " votes.");
+        String election = "term " + term + " of " + group.name() + ", with " + votes + " of "
+                + group.nodeIds().size() + " votes";
+        boolean hasLed = members.get(candidateId).events().stream()
+                .anyMatch(event -> event.groupId() == group.groupId()
+                        && event.term() == term
+                        && event.kind().equals("leads"));
+        if (hasLed || (replica.is(Role.LEADER) && replica.term() == term)) {
+            return " has won " + election + ".";
+        }
+        if (votes < group.majority()) {
+            return " has not won " + election + ".";
+        }
+        if (replica.term() == term && replica.is(Role.CANDIDATE)) {
+            return " has a majority in " + election + ", and wins if they reach it in time.";
+        }
+        return " had a majority in " + election + ", but they did not reach it in time.";
+    }
+
+    private void print(int candidateId) {
+        List<Integer> voters = findVoters(candidateId);
+        shell.console().println(map.nodeName(candidateId) + describeResult(candidateId, voters.size()));
         for (int id : group.nodeIds()) {
             NodeSight.Event decision = findDecision(id, candidateId);
             String text = voters.contains(id)

@@ -2,6 +2,7 @@ package kvctl.cli.command.status;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -25,6 +26,8 @@ import org.jspecify.annotations.Nullable;
 final class NodeStatusPrinter {
     /** A longer list of group names in the ROLE column is replaced by a count, so that the table fits 80 columns. */
     private static final int MAX_GROUP_LIST_LENGTH = 18;
+
+    private static final String OLD_LEADER = "old leader";
 
     private final Shell shell;
 
@@ -85,15 +88,22 @@ final class NodeStatusPrinter {
     /** Returns the groups that a responding node leads or, if there are none, the roles of its replicas. */
     private static String describeRole(ClusterView.Node node, List<String> leads) {
         if (!leads.isEmpty()) {
-            String names = String.join(", ", leads);
-            return "leader of "
-                    + (names.length() <= MAX_GROUP_LIST_LENGTH ? names : Words.formatCount(leads.size(), "group"));
+            return "leader of " + describeGroups(leads);
         }
-        String roles = node.status().replicas().stream()
-                .map(replica -> replica.is(Role.LEADER) ? "old leader" : DiagnosisText.roleWord(replica.role()))
-                .distinct()
-                .collect(Collectors.joining(", "));
-        return roles.isEmpty() ? "in no group" : roles;
+        Map<String, List<String>> groupsByRole = node.status().replicas().stream()
+                .collect(Collectors.groupingBy(
+                        replica -> replica.is(Role.LEADER) ? OLD_LEADER : DiagnosisText.roleWord(replica.role()),
+                        LinkedHashMap::new,
+                        Collectors.mapping(NodeStatus.Replica::group, Collectors.toList())));
+        if (groupsByRole.containsKey(OLD_LEADER) && groupsByRole.size() > 1) {
+            return OLD_LEADER + " of " + describeGroups(groupsByRole.get(OLD_LEADER));
+        }
+        return groupsByRole.isEmpty() ? "in no group" : String.join(", ", groupsByRole.keySet());
+    }
+
+    private static String describeGroups(List<String> groups) {
+        String names = String.join(", ", groups);
+        return names.length() <= MAX_GROUP_LIST_LENGTH ? names : Words.formatCount(groups.size(), "group");
     }
 
     /** Prints one row per node in a machine-readable format. */

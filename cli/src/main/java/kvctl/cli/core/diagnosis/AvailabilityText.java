@@ -267,6 +267,12 @@ final class AvailabilityText {
     String describeTimingFaults(List<GroupDiagnosis> groups) {
         List<String> names = findTimingFaults(groups, FaultEffect.DISRUPTS);
         names = names.isEmpty() ? findTimingFaults(groups, FaultEffect.SLOWS) : names;
+        // Slow motion harms no leader, but it stretches the time until a group elects one.
+        boolean needsElection = groups.stream().anyMatch(group -> group.leaderId() == 0);
+        Stream<String> slowMotion = diagnosis.otherFaults().stream()
+                .filter(fault -> needsElection && fault.id().equals(FaultEffect.SLOW_MOTION_ID))
+                .map(DiagnosisText::faultName);
+        names = Stream.concat(slowMotion, names.stream()).toList();
         return names.isEmpty() ? "the faults together" : list(names, "and");
     }
 

@@ -76,17 +76,18 @@ public final class MissingKeyHints {
 
     private @Nullable String suggestSimilarKeys(byte[] key) {
         try {
-            List<Response.Row> rows = connection.await(connection
-                    .scan(prefixForKeySuggestions(key), new byte[0], MAX_SIMILAR_KEYS, null)
-                    .rest());
-            return rows.isEmpty()
-                    ? null
-                    : "similar keys: "
-                            + String.join(
-                                    ", ",
-                                    rows.stream()
-                                            .map(row -> KeyTextCodec.quoteForCommand(row.key()))
-                                            .toList());
+            // The key itself can be there, if it was written after the read or the scan is less consistent.
+            List<String> others = connection
+                    .await(connection
+                            .scan(prefixForKeySuggestions(key), new byte[0], MAX_SIMILAR_KEYS + 1, null)
+                            .rest())
+                    .stream()
+                    .map(Response.Row::key)
+                    .filter(other -> !Arrays.equals(other, key))
+                    .limit(MAX_SIMILAR_KEYS)
+                    .map(KeyTextCodec::quoteForCommand)
+                    .toList();
+            return others.isEmpty() ? null : "similar keys: " + String.join(", ", others);
         } catch (KvException | UserException e) {
             return null; // A failure to look up similar keys for the hint must not hide the original error.
         }

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cli.core.monitor.EventFormatter;
 import kvctl.cli.core.monitor.NodePollResult;
@@ -66,6 +67,8 @@ public final class TimelineCommand implements Callable<Integer> {
      */
     private final Map<Integer, String> reportedProblems = new HashMap<>();
 
+    private long fromMs;
+
     @Parameters(
             index = "0",
             arity = "0..1",
@@ -121,13 +124,16 @@ public final class TimelineCommand implements Callable<Integer> {
         lastEventNumbers.clear();
         lastStateChangeMs.clear();
         reportedProblems.clear();
+        fromMs = sinceMs == null ? 0 : System.currentTimeMillis() - sinceMs;
         ShardMap map = shell.connection().fetchShardMap();
         List<ShardMap.Group> groups = NodeSelector.resolveGroups(map, name);
         if (shell.isTableOutput()) {
             TimelineRenderer renderer = new TimelineRenderer(shell.console(), map, groups);
-            streamEvents(map, groups, sinceMs == null ? DEFAULT_EVENT_COUNT : Integer.MAX_VALUE, newEvents -> {
-                renderer.render(newEvents).forEach(line -> shell.console().print(line + "\n"));
-            });
+            streamEvents(
+                    () -> renderer.merge(fetchNewEvents(map, groups)),
+                    sinceMs == null ? DEFAULT_EVENT_COUNT : Integer.MAX_VALUE,
+                    entries -> renderer.render(entries)
+                            .forEach(line -> shell.console().print(line + "\n")));
         } else {
             writeRows(map, groups);
         }
@@ -144,7 +150,7 @@ public final class TimelineCommand implements Callable<Integer> {
                 Column.ofInteger("term"),
                 Column.ofText("peer"),
                 Column.ofText("text"))) {
-            streamEvents(map, groups, Integer.MAX_VALUE, newEvents -> {
+            streamEvents(() -> fetchNewEvents(map, groups), Integer.MAX_VALUE, newEvents -> {
                 for (NodeEvent each : newEvents) {
                     NodeSight.Event event = each.event();
                     rows.writeRow(
@@ -167,18 +173,14 @@ public final class TimelineCommand implements Callable<Integer> {
      *
      * @param defaultCount the maximum number of past events if the user did not give {@code -n}
      */
-    private void streamEvents(
-            ShardMap map, List<ShardMap.Group> groups, int defaultCount, Consumer<List<NodeEvent>> out) {
-        long fromMs = sinceMs == null ? 0 : System.currentTimeMillis() - sinceMs;
-        List<NodeEvent> past = fetchNewEvents(map, groups).stream()
-                .filter(each -> each.event().atMs() >= fromMs)
-                .toList();
+    private <T> void streamEvents(Supplier<List<T>> newEvents, int defaultCount, Consumer<List<T>> out) {
+        List<T> past = newEvents.get();
         int last = Math.min(past.size(), count == null ? defaultCount : count);
         out.accept(past.subList(past.size() - last, past.size()));
         shell.console().flush();
         while (follow) {
             shell.sleep(POLL_INTERVAL_MS);
-            out.accept(fetchNewEvents(map, groups));
+            out.accept(newEvents.get());
             shell.console().flush();
         }
     }
@@ -211,6 +213,7 @@ public final class TimelineCommand implements Callable<Integer> {
                             groups.stream().anyMatch(group -> group.nodeIds().contains(node.nodeId())))
                     .forEach(node -> addProcessStateChanges(node, dir, newEvents));
         }
+        newEvents.removeIf(each -> each.event().atMs() < fromMs);
         newEvents.sort(EventFormatter.CHRONOLOGICAL_ORDER);
         return newEvents;
     }

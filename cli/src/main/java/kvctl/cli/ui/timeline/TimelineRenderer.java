@@ -6,6 +6,9 @@ import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cli.core.monitor.EventFormatter;
 import kvctl.cli.core.monitor.FaultEventDeduplicator;
@@ -16,6 +19,7 @@ import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
 import kvctl.text.TimeOfDay;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Renders cluster events for a terminal, with one column per node. If the terminal is too narrow for columns, each line
@@ -29,6 +33,9 @@ final class TimelineRenderer {
     private static final int MIN_COLUMN_WIDTH = 18;
 
     private static final int MAX_COLUMN_WIDTH = 38;
+
+    /** Equal events of several groups within this time happened at the same moment. */
+    private static final long MAX_MERGED_MS = 20;
 
     private final Console console;
     private final ShardMap map;
@@ -64,14 +71,51 @@ final class TimelineRenderer {
                 : nodeNames.stream().mapToInt(String::length).max().orElse(0);
     }
 
-    /** Renders the next batch of events as lines of text. The column header precedes the very first event. */
-    List<String> render(List<NodeEvent> events) {
-        List<String> lines = new ArrayList<>();
+    /**
+     * One line of the timeline.
+     *
+     * @param groupIds the groups in which the node had the same event at the same moment
+     */
+    record Entry(NodeEvent first, Set<Integer> groupIds) {}
+
+    /** Converts the next batch of events to entries, which show each fault once and merge the groups' equal events. */
+    List<Entry> merge(List<NodeEvent> events) {
+        List<Entry> entries = new ArrayList<>();
         for (NodeEvent each : events) {
-            Event event = each.event();
-            if (EventFormatter.isFaultEvent(event) && !faults.isFirstReport(each)) {
+            if (EventFormatter.isFaultEvent(each.event()) && !faults.isFirstReport(each)) {
                 continue;
             }
+            Entry equal = findEqualEntry(entries, each);
+            if (equal == null) {
+                entries.add(new Entry(each, new TreeSet<>(Set.of(each.event().groupId()))));
+            } else {
+                equal.groupIds.add(each.event().groupId());
+            }
+        }
+        return entries;
+    }
+
+    private @Nullable Entry findEqualEntry(List<Entry> entries, NodeEvent next) {
+        Event event = next.event();
+        for (int i = entries.size() - 1; i >= 0 && !EventFormatter.isNodeLevelEvent(event); i--) {
+            Entry entry = entries.get(i);
+            if (event.atMs() - entry.first.event().atMs() > MAX_MERGED_MS) {
+                break;
+            }
+            if (entry.first.nodeId() == next.nodeId()
+                    && !entry.groupIds.contains(event.groupId())
+                    && EventFormatter.format(map, entry.first.event()).equals(EventFormatter.format(map, event))) {
+                return entry;
+            }
+        }
+        return null;
+    }
+
+    /** Renders the next batch of entries as lines of text. The column header precedes the very first entry. */
+    List<String> render(List<Entry> entries) {
+        List<String> lines = new ArrayList<>();
+        for (Entry each : entries) {
+            Event event = each.first.event();
             if (!hasStarted && hasColumns) {
                 StringBuilder header = new StringBuilder(" ".repeat(TIME_WIDTH));
                 nodeNames.forEach(name -> header.append(" ".repeat(GAP)).append(padToColumnWidth(name)));
@@ -88,7 +132,8 @@ final class TimelineRenderer {
         return lines;
     }
 
-    private List<String> renderEvent(NodeEvent each, String time) {
+    private List<String> renderEvent(Entry entry, String time) {
+        NodeEvent each = entry.first;
         Event event = each.event();
         String text = Bytes.toPrintable(Bytes.fromText(EventFormatter.format(map, event)), false);
         if (EventFormatter.isFaultEvent(event) || EventFormatter.isProgramWarning(event)) {
@@ -97,7 +142,8 @@ final class TimelineRenderer {
             return List.of(time + " ".repeat(GAP) + console.colorize(color, text));
         }
         if (groups.size() > 1 && !EventFormatter.isNodeLevelEvent(event)) {
-            text = map.group(event.groupId()).name() + ": " + text;
+            text = entry.groupIds.stream().map(id -> map.group(id).name()).collect(Collectors.joining(", ")) + ": "
+                    + text;
         }
         Color color = event.kind().equals("leads")
                 ? Color.GREEN

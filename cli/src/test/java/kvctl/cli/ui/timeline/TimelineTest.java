@@ -55,7 +55,8 @@ class TimelineTest {
     private String renderTimeline(int columns) {
         kv.env.put("COLUMNS", Integer.toString(columns));
         events.sort(EventFormatter.CHRONOLOGICAL_ORDER);
-        return String.join("\n", new TimelineRenderer(kv.console(), MAP, MAP.groups()).render(events));
+        TimelineRenderer renderer = new TimelineRenderer(kv.console(), MAP, MAP.groups());
+        return String.join("\n", renderer.render(renderer.merge(events)));
     }
 
     @Test
