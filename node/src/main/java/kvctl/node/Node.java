@@ -204,11 +204,7 @@ public final class Node {
             running.closeNetwork(SHUTDOWN_TIMEOUT_MS / NETWORK_CLOSE_DIVISOR);
             throw new NodeException(e.getMessage());
         }
-        LOG.info("{}", lastBuild.formatStartupLogLine());
-        if (certificate != null) {
-            running.monitorCertificate(certificate, executor);
-        }
-        running.startServing(config);
+        running.startServing(config, lastBuild, certificate, executor);
         return running;
     }
 
@@ -234,8 +230,16 @@ public final class Node {
     }
 
     /** Starts the event loop and the peer connections, and logs that the node is ready. */
-    private void startServing(StartupConfig config) {
+    private void startServing(
+            StartupConfig config,
+            LastBuildFile lastBuild,
+            @Nullable NodeCertificate certificate,
+            Executor blockingExecutor) {
         String name = config.node().name();
+        LOG.info("{}", lastBuild.formatStartupLogLine());
+        if (certificate != null) {
+            monitorCertificate(certificate, blockingExecutor);
+        }
         loop.start(name + "-loop");
         peers.start();
         LOG.info(

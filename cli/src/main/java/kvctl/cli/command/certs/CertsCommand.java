@@ -184,12 +184,8 @@ final class CertsCommand implements Callable<Integer> {
                                     ? topologyDir.relativize(certsDir)
                                     : certsDir)
                             .toString());
-        } else if (!written.isEmpty() && days != null) {
-            shell.printInfo("next  copy the new files to the nodes and clients that need them; a node takes them up");
-            shell.printInfo("      within seconds, but needs a restart under systemd");
         } else if (!written.isEmpty()) {
-            shell.printInfo(
-                    "next  copy the new files to the nodes and clients that need them, and restart those nodes one by one");
+            printCopyInstructions();
         }
         return 0;
     }
@@ -477,6 +473,16 @@ final class CertsCommand implements Callable<Integer> {
         nodes.forEach(node -> hosts.put(node.name(), NodeCertificates.subjectAltNames(topology, node)));
         hosts.put(Tls.CLIENT, List.of());
         return hosts;
+    }
+
+    private void printCopyInstructions() {
+        String copy = "next  copy the new files to the nodes and clients that need them";
+        if (days == null) {
+            shell.printInfo(copy + ", and restart those nodes one by one");
+        } else {
+            shell.printInfo(copy + "; a node takes them up");
+            shell.printInfo("      within seconds, but needs a restart under systemd");
+        }
     }
 
     private void printNextRotationStep(String option, @Nullable RotationStep done, String forNodes, String forClients) {
