@@ -36,10 +36,17 @@ final class JobsUnderLoadIT {
     private static final long CASE_TIMEOUT_S = 300;
 
     /** The cases that run in CI. Release a79a1d0e fails each of them for a different reason. */
-    private static final List<String> SAMPLE = List.of("BACKUP/OVERWRITES");
+    private static final List<String> SAMPLE = List.of(
+            "NEW_REPLICA/OVERWRITES",
+            "NONE/UNCACHED_READS",
+            "REPLICA_BEHIND_NARROW_LINK/APPENDS",
+            "REPLICA_BEHIND_NARROW_LINK/INSERTS",
+            "NEW_REPLICA/SCANS");
 
     /** The cases that may take over twice as long as with the previous release, with the reason. */
-    private static final Map<String, String> SLOWER_CASES = Map.of();
+    private static final Map<String, String> SLOWER_CASES = Map.of(
+            "NEW_REPLICA/EXPIRING_INSERTS",
+            "The replication window holds 100 ms of entries, which limits a link with a round trip of 400 ms.");
 
     /** The time by which two runs of a short job can differ, mostly in the startup of its command. */
     private static final long NOISE_MS = 2_000;

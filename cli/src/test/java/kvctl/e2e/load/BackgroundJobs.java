@@ -99,6 +99,7 @@ final class BackgroundJobs {
             case VERIFICATION -> startVerification();
             case EXPIRY -> () -> nowMs() > lastExpiryMs && countJobKeys() == 0;
             case CLEANING -> startCleaning();
+            case NONE -> () -> true;
         };
     }
 

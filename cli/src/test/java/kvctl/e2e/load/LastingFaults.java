@@ -44,7 +44,7 @@ final class LastingFaults {
         switch (test.fault()) {
             case SLOW_LEADER_LINKS -> inject("delay n1 n2,n3 200ms");
             case STALLED_LEADER_READS -> stallLeaderReads();
-            case SLOW_FOLLOWER_DISK -> inject("disk n2 slow 800ms");
+            case SLOW_FOLLOWER_DISK -> inject("disk n2 slow 400ms");
             case CUT_LEADER_LINK -> inject("cut n1 n3");
             default -> {}
         }

@@ -1,5 +1,6 @@
 package kvctl.e2e.load;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -32,7 +33,10 @@ public record LoadCase(
         BACKUP,
         VERIFICATION,
         EXPIRY,
-        CLEANING
+        CLEANING,
+
+        /** No job. A job's own reads can block the event loop, and the resulting election would hide a stalled disk. */
+        NONE
     }
 
     /** The fault that lasts from the start of the job to the end of the case. */
@@ -72,8 +76,19 @@ public record LoadCase(
         TWO_SHARDS
     }
 
+    /** Returns the pairs of all jobs, followed by reads of a stalled disk without any job. */
     public static List<LoadCase> allPairs() {
-        return PairwiseCases.generate(LoadCase.class);
+        List<LoadCase> cases = new ArrayList<>(PairwiseCases.generate(LoadCase.class, Job.NONE));
+        cases.add(new LoadCase(
+                Job.NONE,
+                Kind.UNCACHED_READS,
+                Fault.STALLED_LEADER_READS,
+                Clients.FEW,
+                Values.SMALL,
+                Spread.TWO_SHARDS,
+                Order.RANDOM,
+                ReadLevel.LINEARIZABLE));
+        return cases;
     }
 
     /** Returns the name, which is unique among {@link #allPairs}. */
@@ -114,6 +129,11 @@ public record LoadCase(
      */
     boolean promisesNormalSpeed() {
         return !hasNarrowUplinks() && !(fault == Fault.SLOW_LEADER_LINKS && clients == Clients.MANY);
+    }
+
+    /** Returns whether nothing writes, so that the nodes neither flush nor reopen their tables. */
+    boolean isReadOnly() {
+        return job == Job.NONE && !load.isWrite();
     }
 
     int preloadedKeys() {

@@ -25,6 +25,10 @@ import kvctl.protocol.NodeStatus;
  */
 public final class LoadCaseProgram {
     private static final long WARM_UP_MS = 1_500;
+
+    /** The time within which the preloaded keys are flushed. */
+    private static final long READ_ONLY_WARM_UP_MS = 6_000;
+
     private static final long POLL_INTERVAL_MS = 200;
     private static final long MAX_JOB_MS = 60_000;
     private static final long MAX_NARROW_JOB_MS = 90_000;
@@ -66,7 +70,7 @@ public final class LoadCaseProgram {
                 .toList();
         this.keys = new SustainedLoad.Keys(prefixes, test.preloadedKeys(), test.order());
         this.load = new SustainedLoad(test.level().applyTo(newClient()), test.load(), keys, test.valueBytes());
-        this.probe = new RequestProbe(newClient(), keys);
+        this.probe = new RequestProbe(newClient(), keys, test.isReadOnly());
         this.jobs = new BackgroundJobs(test, cluster, client, this::liveBytes);
         this.faults = new LastingFaults(test, cluster);
     }
@@ -111,7 +115,7 @@ public final class LoadCaseProgram {
                         ? Runnable::run
                         : CompletableFuture.delayedExecutor(thinkTimeMs, TimeUnit.MILLISECONDS));
         probe.start(test.hasNarrowUplinks() ? 500 : 50);
-        Thread.sleep(WARM_UP_MS);
+        Thread.sleep(test.isReadOnly() ? READ_ONLY_WARM_UP_MS : WARM_UP_MS);
         startTerm = findHighestTerm(jobs.replicas(1, 2));
         faults.start();
         return observeJob();

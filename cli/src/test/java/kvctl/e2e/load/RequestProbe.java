@@ -2,6 +2,8 @@ package kvctl.e2e.load;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,12 +28,14 @@ final class RequestProbe {
     /** The time for which requests must be fast. */
     static final long WINDOW_MS = 3_000;
 
-    private static final double MAX_SLOW_FRACTION = 0.04;
+    /** Stale reads must not be slower than linearizable ones by more than this. */
+    private static final long MAX_STALE_EXCESS_MS = 100;
 
     /** A request. Its future completes with the latency. */
     record Sample(String kind, long startMs, CompletableFuture<Long> latencyMs) {
-        boolean isSlow() {
-            return latencyMs.isCompletedExceptionally() || latencyMs.getNow(Long.MAX_VALUE) > MAX_NORMAL_MS;
+        /** Returns the latency, which is unlimited if the request has failed or still waits. */
+        long successMs() {
+            return latencyMs.isCompletedExceptionally() ? Long.MAX_VALUE : latencyMs.getNow(Long.MAX_VALUE);
         }
     }
 
@@ -39,11 +43,13 @@ final class RequestProbe {
     private final Queue<Sample> samples = new ConcurrentLinkedQueue<>();
     private final SustainedLoad.Keys keys;
 
-    RequestProbe(KvClient client, SustainedLoad.Keys keys) {
+    RequestProbe(KvClient client, SustainedLoad.Keys keys, boolean isReadOnly) {
         this.keys = keys;
         byte[] ownKey = (keys.prefixes().get(0) + "probe").getBytes(US_ASCII);
-        requests.put("put", number -> client.putAsync(ownKey, ownKey));
-        requests.put("transaction", number -> client.txnAsync(Txn.of(Txn.Write.put(ownKey, ownKey))));
+        if (!isReadOnly) {
+            requests.put("put", number -> client.putAsync(ownKey, ownKey));
+            requests.put("transaction", number -> client.txnAsync(Txn.of(Txn.Write.put(ownKey, ownKey))));
+        }
         requests.put(
                 "scan",
                 number -> client.scan(keys.prefix(number), keys.key(number), 1).rest());
@@ -59,7 +65,14 @@ final class RequestProbe {
     /** Sends the requests until the process exits. */
     void start(long intervalMs) {
         Executors.newSingleThreadScheduledExecutor()
-                .scheduleAtFixedRate(() -> requests.forEach(this::send), 0, intervalMs, TimeUnit.MILLISECONDS);
+                .scheduleAtFixedRate(this::sendEachKind, 0, intervalMs, TimeUnit.MILLISECONDS);
+    }
+
+    /** The order is random, because a client that rotates through the replicas would always send a kind to the same one. */
+    private void sendEachKind() {
+        List<String> kinds = new ArrayList<>(requests.keySet());
+        Collections.shuffle(kinds);
+        kinds.forEach(kind -> send(kind, requests.get(kind)));
     }
 
     private void send(String kind, LongFunction<CompletableFuture<?>> request) {
@@ -72,13 +85,23 @@ final class RequestProbe {
     /** Returns the kinds of requests that were not at normal speed in the latest window. */
     List<String> findSlowKinds() {
         long endMs = nowMs() - MAX_NORMAL_MS;
-        Map<String, Double> slowFractions = samples.stream()
+        Map<String, List<Long>> latencies = samples.stream()
                 .filter(sample -> sample.startMs >= endMs - WINDOW_MS && sample.startMs < endMs)
                 .collect(Collectors.groupingBy(
-                        Sample::kind, Collectors.averagingInt(sample -> sample.isSlow() ? 1 : 0)));
+                        Sample::kind, Collectors.mapping(Sample::successMs, Collectors.toList())));
+        long linearizableMs = percentile(latencies.get(ReadLevel.LINEARIZABLE + " get"), 90);
         return requests.keySet().stream()
-                .filter(kind -> slowFractions.getOrDefault(kind, 1.0) > MAX_SLOW_FRACTION)
+                .filter(kind -> percentile(latencies.get(kind), 96) > MAX_NORMAL_MS
+                        || (kind.equals(ReadLevel.STALE + " get")
+                                && percentile(latencies.get(kind), 90) - MAX_STALE_EXCESS_MS > linearizableMs))
                 .toList();
+    }
+
+    private static long percentile(List<Long> latencies, int percent) {
+        if (latencies == null) {
+            return Long.MAX_VALUE;
+        }
+        return latencies.stream().sorted().toList().get(latencies.size() * percent / 100);
     }
 
     /** Returns the requests that have waited for at least the given time, and still wait. */

@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * Generates test cases in which every value of each parameter meets every value of each other parameter. The
@@ -22,15 +23,23 @@ public final class PairwiseCases {
     /**
      * Returns one case for each pair of the first two parameters. The third parameter forms a Latin square with them,
      * and the others are drawn until all pairs occur.
+     *
+     * @param excluded the values that no case gets
      */
-    public static <T extends Record> List<T> generate(Class<T> type) {
+    public static <T extends Record> List<T> generate(Class<T> type, Enum<?>... excluded) {
         Class<?>[] parameters = Arrays.stream(type.getRecordComponents())
                 .map(RecordComponent::getType)
                 .toArray(Class<?>[]::new);
+        List<List<?>> values = new ArrayList<>();
+        for (Class<?> parameter : parameters) {
+            values.add(Stream.of(parameter.getEnumConstants())
+                    .filter(value -> !List.of(excluded).contains(value))
+                    .toList());
+        }
         Random random = new Random(1);
         for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-            List<Object[]> rows = drawRows(parameters, random);
-            if (countPairs(rows) == countPossiblePairs(parameters)) {
+            List<Object[]> rows = drawRows(values, random);
+            if (countPairs(rows) == countPossiblePairs(values)) {
                 return rows.stream()
                         .map(row -> construct(type, parameters, row))
                         .toList();
@@ -39,15 +48,15 @@ public final class PairwiseCases {
         throw new IllegalArgumentException("The first two components of " + type + " have too few values.");
     }
 
-    private static List<Object[]> drawRows(Class<?>[] parameters, Random random) {
+    private static List<Object[]> drawRows(List<List<?>> parameters, Random random) {
         List<Object[]> rows = new ArrayList<>();
-        for (int first = 0; first < parameters[0].getEnumConstants().length; first++) {
-            for (int second = 0; second < parameters[1].getEnumConstants().length; second++) {
+        for (int first = 0; first < parameters.get(0).size(); first++) {
+            for (int second = 0; second < parameters.get(1).size(); second++) {
                 int[] square = {first, second, first + second};
-                Object[] row = new Object[parameters.length];
+                Object[] row = new Object[parameters.size()];
                 for (int i = 0; i < row.length; i++) {
-                    Object[] values = parameters[i].getEnumConstants();
-                    row[i] = values[i < square.length ? square[i] % values.length : random.nextInt(values.length)];
+                    List<?> values = parameters.get(i);
+                    row[i] = values.get(i < square.length ? square[i] % values.size() : random.nextInt(values.size()));
                 }
                 rows.add(row);
             }
@@ -67,11 +76,11 @@ public final class PairwiseCases {
         return pairs.size();
     }
 
-    private static int countPossiblePairs(Class<?>[] parameters) {
+    private static int countPossiblePairs(List<List<?>> parameters) {
         int count = 0;
-        for (int i = 0; i < parameters.length; i++) {
+        for (int i = 0; i < parameters.size(); i++) {
             for (int j = 0; j < i; j++) {
-                count += parameters[i].getEnumConstants().length * parameters[j].getEnumConstants().length;
+                count += parameters.get(i).size() * parameters.get(j).size();
             }
         }
         return count;
