@@ -31,9 +31,6 @@ final class MigrationChunkCodec {
     /** The maximum size of the recent watch events that migrate with a shard. */
     private static final int MAX_EVENT_BYTES = 256 << 10;
 
-    private static final int MIN_EVENT_BYTES = 16 << 10;
-    private static final int MAX_EVENT_CHUNKS = 8;
-
     /**
      * Receives the decoded records of a chunk. A {@code plainKey} has no shard prefix, and a null {@code row} means
      * that the row was deleted.
@@ -72,13 +69,7 @@ final class MigrationChunkCodec {
         writeRecord(out, row == null ? DELETED_SESSION : SESSION, key, row);
     }
 
-    /**
-     * Writes the records that end a migration.
-     *
-     * @param chunkBytes the size of a chunk, which limits the watch events so that they delay no heartbeat on a narrow link
-     */
-    static void writeShardMetadata(
-            BytesWriter out, ShardMetadata shard, ShardCounts.Totals exactTotals, int chunkBytes) {
+    static void writeShardMetadata(BytesWriter out, ShardMetadata shard, ShardCounts.Totals exactTotals) {
         out.u8(COUNTERS);
         shard.encodeCounters(out, exactTotals);
         if (shard.isUpgraded) {
@@ -86,9 +77,7 @@ final class MigrationChunkCodec {
             out.varint(shard.versionFloor);
         }
         if (shard.hasUsedTimestampsOrTtls()) {
-            int eventBytes =
-                    (int) Math.max(MIN_EVENT_BYTES, Math.min(MAX_EVENT_BYTES, (long) MAX_EVENT_CHUNKS * chunkBytes));
-            WatchEventBuffer.RecentEventBatch tail = shard.local.events.eventsForMigration(eventBytes);
+            WatchEventBuffer.RecentEventBatch tail = shard.local.events.eventsForMigration(MAX_EVENT_BYTES);
             out.u8(TIME);
             out.varint(shard.timeMs);
             out.varint(tail.completeAfter());

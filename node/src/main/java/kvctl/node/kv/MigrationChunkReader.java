@@ -37,7 +37,7 @@ final class MigrationChunkReader {
     static ShardChunk createEmptyShardChunk(int shardId, long configNumber) {
         BytesWriter rows = new BytesWriter();
         rows.u32(0);
-        MigrationChunkCodec.writeShardMetadata(rows, new ShardMetadata(shardId), ShardCounts.Totals.ZERO, 0);
+        MigrationChunkCodec.writeShardMetadata(rows, new ShardMetadata(shardId), ShardCounts.Totals.ZERO);
         return new ShardChunk(
                         shardId,
                         configNumber,
@@ -84,7 +84,7 @@ final class MigrationChunkReader {
                 copyingRows ? Integer.MAX_VALUE : Math.max(0, shard.lastChangeNumber - cursor.changeNumber());
         boolean last = changesLeft == 0 && shard.status == ShardState.Status.FROZEN;
         if (last) {
-            MigrationChunkCodec.writeShardMetadata(out, shard, counts.exact(shard), maxBytes);
+            MigrationChunkCodec.writeShardMetadata(out, shard, counts.exact(shard));
         } else {
             counts.prepareExact(shard);
         }

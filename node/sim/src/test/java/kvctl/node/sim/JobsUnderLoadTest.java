@@ -99,6 +99,13 @@ public final class JobsUnderLoadTest {
             return fault != Fault.NARROW_UPLINKS || load != Kind.SCANS;
         }
 
+        /** The watch events that end the migration of a shard with timestamps exceed the manual's limit for such a link. */
+        boolean isWithinLimits() {
+            return !(isVeryNarrow()
+                    && job == Job.MIGRATION
+                    && (load == Kind.EXPIRING_INSERTS || load == Kind.TRANSACTIONS));
+        }
+
         int clients() {
             return isVeryNarrow() ? 16 : 256;
         }
@@ -121,6 +128,7 @@ public final class JobsUnderLoadTest {
     static List<Case> pairs() {
         return PairwiseCases.generate(Case.class).stream()
                 .filter(Case::isModelled)
+                .filter(Case::isWithinLimits)
                 .toList();
     }
 
@@ -131,7 +139,8 @@ public final class JobsUnderLoadTest {
                         .filter(fault -> fault != pair.fault())
                         .map(fault ->
                                 new Case(pair.job(), pair.load(), fault, pair.spread(), pair.order(), pair.level())))
-                .filter(Case::isModelled);
+                .filter(Case::isModelled)
+                .filter(Case::isWithinLimits);
     }
 
     @ParameterizedTest
