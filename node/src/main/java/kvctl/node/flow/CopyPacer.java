@@ -153,16 +153,10 @@ public final class CopyPacer {
         return link == null ? LinkEstimate.FIRST_PIECE_BYTES : link.estimate.windowBytes();
     }
 
-    /**
-     * Records that new entries wait for a link, which is then measured with every message. They excuse the link's delay only
-     * if single values are too large for it. Otherwise a leader with a narrow uplink would stay for as long as the writes
-     * last (HAZARDS M17).
-     */
+    /** Records that new entries wait for a link, which is then measured with every message. */
     void onWindowFull(int to) {
         LinkEstimate estimate = use(to);
-        if (estimate.carriesOversizedValues()
-                && estimate.isSaturated()
-                && nowMs - links.get(to).saturatedMs < IDLE_MS) {
+        if (estimate.isSaturated() && nowMs - links.get(to).saturatedMs < IDLE_MS) {
             onLinkFull.onLinkFull(to, estimate.transmissionMs(estimate.windowBytes()));
         }
     }

@@ -40,7 +40,6 @@ final class LinkEstimate {
     private @Nullable Sample lastLongGap;
     private long lastLongGapCount;
     private long sampleCount;
-    private long lastOversizedCount = -MAX_SAMPLES_AFTER_GAP;
     private int slowerSamples;
     private long limitedSamples;
     private long roundTripMs;
@@ -64,9 +63,6 @@ final class LinkEstimate {
         // A long first round trip may be a queue, in which case several large values would delay the heartbeats.
         boolean isOversized = bytes > Math.max(2 * FIRST_PIECE_BYTES, 3L * pieceBytes(1) / 2);
         long distanceMs = ++sampleCount <= CAUTIOUS_SAMPLES && isOversized ? 0 : roundTripMs;
-        if (isOversized) {
-            lastOversizedCount = sampleCount;
-        }
         boolean hasLongGap = transmissionMs >= MIN_PIECE_MS / 2;
         if (hasLongGap) {
             lastLongGap = new Sample(bytes, transmissionMs);
@@ -128,11 +124,6 @@ final class LinkEstimate {
     /** Returns whether the rate has limited several pieces in a row, or a very large one. Packet loss or a stall delays only some. */
     boolean isSaturated() {
         return limitedSamples >= MIN_SATURATED_SAMPLES;
-    }
-
-    /** Returns whether a recent message was much larger than a piece, because a value cannot be split. */
-    boolean carriesOversizedValues() {
-        return sampleCount - lastOversizedCount < MAX_SAMPLES_AFTER_GAP;
     }
 
     /** Returns whether a slice of background work would occupy the link for longer than a piece should. */
