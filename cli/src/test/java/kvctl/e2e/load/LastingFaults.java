@@ -64,7 +64,7 @@ final class LastingFaults {
         cluster.runKvctl(command).join().requireSuccess();
     }
 
-    /** The node is paused while the tracer is replaced, because fast reads in between would turn its prefetching off. */
+    /** The node is paused while the tracer is replaced, because untraced, fast reads would turn its prefetching off. */
     private void stallLeaderReads() {
         cluster.signalNode(1, "STOP");
         tracer.destroy();
