@@ -81,6 +81,16 @@ final class MigrationChangeLog {
         return found;
     }
 
+    /** Returns whether a key's most recent change has a higher number than the given one. */
+    boolean isKeyChangedAfter(ShardMetadata shard, byte[] rowKey, long number) {
+        if (number >= shard.lastChangeNumber) {
+            return false;
+        }
+        byte[] indexKey = changeNumberIndexKey(false, rowKey);
+        byte[] indexRow = numberIndex.get(indexKey);
+        return indexRow != null && readChangeNumber(indexKey, indexRow) > number;
+    }
+
     private static byte[] rowKeyForChange(ShardMetadata shard, long number) {
         return ByteBuffer.allocate(ROW_KEY_BYTES)
                 .put(shard.keyPrefix())

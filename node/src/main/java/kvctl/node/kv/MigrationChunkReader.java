@@ -17,6 +17,12 @@ import kvctl.storage.common.Prefetch;
  * marked as the last one only if its replica has applied the FREEZE command and has nothing left to send.
  */
 final class MigrationChunkReader {
+    /** Even a small chunk may skip rows of this size, because they cost a read but do not cross a link. */
+    private static final int MAX_SKIPPED_BYTES = 240 << 10;
+
+    /** Each skipped row counts with at least this size, which limits their number. */
+    private static final int MIN_SKIPPED_ROW_BYTES = 1 << 10;
+
     private final GroupTables.Table kv;
     private final GroupTables.Table sessions;
     private final MigrationChangeLog changeLog;
@@ -117,10 +123,19 @@ final class MigrationChunkReader {
     private MigrationCursor copyKeys(BytesWriter out, ShardMetadata shard, MigrationCursor cursor, int maxBytes) {
         byte[][] nextKey = new byte[1][];
         long[] copied = {cursor.copiedBytes()};
+        long[] skippedBytes = {0};
         kv.scan(ShardMetadata.rowKey(shard.id, cursor.position()), shard.limitToShard((key, row) -> {
             int start = out.size();
-            MigrationChunkCodec.writeKey(out, key, rows.verifyChecksum(key, row));
-            if (removeRecordIfChunkTooLarge(out, start, maxBytes)) {
+            boolean isChunkFull;
+            // The catch-up phase copies a changed row in any case, so sending it now would double its cost.
+            if (changeLog.isKeyChangedAfter(shard, key, cursor.changeNumber())) {
+                isChunkFull = skippedBytes[0] >= Math.max(maxBytes, MAX_SKIPPED_BYTES);
+                skippedBytes[0] += Math.max(row.length, MIN_SKIPPED_ROW_BYTES);
+            } else {
+                MigrationChunkCodec.writeKey(out, key, rows.verifyChecksum(key, row));
+                isChunkFull = removeRecordIfChunkTooLarge(out, start, maxBytes);
+            }
+            if (isChunkFull) {
                 nextKey[0] = key;
                 return false;
             }

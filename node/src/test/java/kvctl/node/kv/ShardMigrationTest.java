@@ -121,6 +121,27 @@ class ShardMigrationTest {
     }
 
     @Test
+    void rowsThatAreWrittenAheadOfTheCursorAreCopiedOnce() {
+        int rows = 20;
+        String value = "x".repeat(CHUNK_BYTES / 2);
+        source.apply(putRequest(requestId(1, 1), "{a}1", value), putRequest(requestId(1, 2), "{a}2", value));
+        source.applyOne(MigrationCommand.encodeCopyCommand(SHARD, 2, 2));
+        target.applyOne(MigrationCommand.encodeInstallCommand(readChunk(START), KvFixture.GROUP));
+        for (int row = 0; row < rows; row++) {
+            source.apply(putRequest(requestId(2, row + 1), "{a}3" + row, value));
+        }
+        source.applyOne(MigrationCommand.encodeFreezeCommand(SHARD, 2));
+
+        long sentBytes = 0;
+        while (!target.machine().servesShard(SHARD)) {
+            ShardChunk chunk = readChunk(targetCursor());
+            sentBytes += chunk.rows().length;
+            target.applyOne(MigrationCommand.encodeInstallCommand(chunk, KvFixture.GROUP));
+        }
+        assertThat(sentBytes / value.length()).isEqualTo(rows + 1);
+    }
+
+    @Test
     void shardWithoutPreviousOwnerStartsEmpty() {
         byte[] install = MigrationCommand.encodeInstallCommand(KvStateMachine.createEmptyShardChunk(SHARD, 5), 0);
         assertThat(target.applyOne(install)).isEqualTo(OK);
