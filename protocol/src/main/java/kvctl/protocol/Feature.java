@@ -64,7 +64,9 @@ public enum Feature {
     /** The fault that delays the reads of tables. */
     SLOW_READ_FAULTS(15, Gate.RECEIVER),
     /** A node's report in its status that its own reads have stalled. */
-    STALLED_READ_REPORTS(15, Gate.RECEIVER);
+    STALLED_READ_REPORTS(15, Gate.RECEIVER),
+    /** The arrival times of the pings that measure the rate of a link. */
+    PING_RECEIPTS(15, Gate.RECEIVER);
 
     /** The processes that must support a feature before it is used. */
     public enum Gate {

@@ -209,6 +209,9 @@ public sealed interface ControlMessage {
     /** Measures a link. The reply repeats the sender's round and time. */
     record Ping(long round, long sentMs, boolean isReply) implements OfPlacement {}
 
+    /** Answers a ping that measures the rate of a link, with its arrival time on the receiver's clock. */
+    record PingReceipt(long sentMs, long receivedMs) implements OfPlacement {}
+
     /** Carries a message through a third node, between two nodes whose own link does not work. It is never nested. */
     record Relayed(int fromNodeId, int toNodeId, OfPlacement message) implements OfPlacement {}
 

@@ -23,7 +23,7 @@ public final class ControlMessageCodec {
     private static final int MAP_AND_MEMBERSHIP = 8;
     private static final int PLACED = 9;
     private static final int LOST = 10;
-    private static final int CANCELLED = 21; // PlacementMessageCodec has 11 to 20, and 23.
+    private static final int CANCELLED = 21; // PlacementMessageCodec has 11 to 20, 23 and 24.
     private static final int CHUNK_LIMIT = 22;
 
     private ControlMessageCodec() {}

@@ -18,6 +18,7 @@ import kvctl.node.control.ControlMessage.LinkLatency;
 import kvctl.node.control.ControlMessage.Links;
 import kvctl.node.control.ControlMessage.OfPlacement;
 import kvctl.node.control.ControlMessage.Ping;
+import kvctl.node.control.ControlMessage.PingReceipt;
 import kvctl.node.control.ControlMessage.PlacementPoll;
 import kvctl.node.control.ControlMessage.PlacementReport;
 import kvctl.node.control.ControlMessage.Relayed;
@@ -39,6 +40,7 @@ final class PlacementMessageCodec {
     private static final int LATENCY_REPORT = 19;
     private static final int SLOW_NODE_REPORT = 20;
     private static final int LATENCY_REPORT_WITH_FULL_LINKS = 23;
+    private static final int PING_RECEIPT = 24;
 
     /** The MTU of Ethernet, which the probe and its headers exceed. */
     private static final int PADDING_BYTES = 1500;
@@ -70,6 +72,10 @@ final class PlacementMessageCodec {
             out.varint(ping.round());
             out.u64(ping.sentMs());
             out.bool(ping.isReply());
+        } else if (message instanceof PingReceipt receipt) {
+            out.u8(PING_RECEIPT);
+            out.u64(receipt.sentMs());
+            out.u64(receipt.receivedMs());
         } else if (message instanceof LatencyProbe probe) {
             out.u8(LATENCY_PROBE);
             out.varint(probe.round());
@@ -180,6 +186,7 @@ final class PlacementMessageCodec {
                         readLearners(in),
                         readAttempts(in));
             case PING -> new Ping(in.varint(), in.u64(), in.bool());
+            case PING_RECEIPT -> new PingReceipt(in.u64(), in.u64());
             case LATENCY_PROBE -> new LatencyProbe(in.varint(), in.bool(), readPadding(in));
             case LATENCY_REPORT, LATENCY_REPORT_WITH_FULL_LINKS ->
                 new LatencyReport(

@@ -316,10 +316,10 @@ public final class NodeCore {
         } else if (message instanceof ControlMessage.MembershipChangeReport
                 || message instanceof ControlMessage.DiskLossReport) {
             membership.handleMessage(from, message, nowMs);
-        } else if (message instanceof ControlMessage.Ping ping
-                && ping.isReply()
-                && ping.round() == CopyPacer.PING_ROUND) {
-            pacer.onPingReply(from, ping, load.syncMs());
+        } else if (message instanceof ControlMessage.Ping ping && ping.round() == CopyPacer.PING_ROUND) {
+            pacer.onPing(from, ping, load.syncMs());
+        } else if (message instanceof ControlMessage.PingReceipt receipt) {
+            pacer.onPingReceipt(from, receipt, load.syncMs());
         } else if (message instanceof ControlMessage.OfPlacement placementMessage) {
             placement.handleMessage(from, placementMessage, nowMs);
         } else {

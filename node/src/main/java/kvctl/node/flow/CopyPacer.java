@@ -5,14 +5,16 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.IntPredicate;
 import kvctl.node.control.ControlMessage.Ping;
+import kvctl.node.control.ControlMessage.PingReceipt;
 import kvctl.node.control.ControlMessageSender;
+import kvctl.protocol.Feature;
 
 /**
  * Fits a node's copies to its links, so that heartbeats and requests wait behind at most one short piece (HAZARDS A14).
  * The copies are snapshots, the entries that a follower has missed, and migrations. Only the node's event loop thread
  * uses this class.
  *
- * <p>A link is measured with a packet pair: one ping before a piece, and one after it. The gap between the replies is
+ * <p>A link is measured with a packet pair: one ping before a piece, and one after it. The gap between their arrivals is
  * the piece's transmission time, whatever the distance, the queues and the peer's disk. Unless a link is fast, the
  * copies take turns, because they probably share the node's uplink.
  */
@@ -47,6 +49,7 @@ public final class CopyPacer {
         final long bytes;
         final long sentMs;
         long roundTripMs = -1;
+        long firstArrivalMs;
 
         Measurement(long id, long bytes, long sentMs) {
             this.id = id;
@@ -76,6 +79,7 @@ public final class CopyPacer {
     private final BackgroundBudget budget;
 
     private long nextTurnMs = Long.MIN_VALUE;
+    private long lastPieceMs = Long.MIN_VALUE;
     private long nextId;
     private long firstIdOfTurn;
     private long repliesOfTurn;
@@ -153,10 +157,15 @@ public final class CopyPacer {
         return link == null ? LinkEstimate.FIRST_PIECE_BYTES : link.estimate.windowBytes();
     }
 
-    /** Records that new entries wait for a link, which is then measured with every message. */
+    /**
+     * Records that new entries wait for a link, which is then measured with every message. They excuse the link's delay only
+     * if single values are too large for it, or during a copy. Otherwise a leader with a narrow uplink would stay for as long as the writes
+     * last (HAZARDS M17).
+     */
     void onWindowFull(int to) {
         LinkEstimate estimate = use(to);
-        if (estimate.isSaturated() && nowMs - links.get(to).saturatedMs < IDLE_MS) {
+        boolean isExcused = estimate.carriesOversizedValues() || nowMs - IDLE_MS < lastPieceMs;
+        if (isExcused && estimate.isSaturated() && nowMs - links.get(to).saturatedMs < IDLE_MS) {
             onLinkFull.onLinkFull(to, estimate.transmissionMs(estimate.windowBytes()));
         }
     }
@@ -202,6 +211,7 @@ public final class CopyPacer {
         if (bytes >= MIN_MEASURED_BYTES && needsTurns(to)) {
             long ms = use(to).transmissionMs(bytes);
             nextTurnMs = nowMs + Math.min(MAX_TURN_MS, ms + ms / 4);
+            lastPieceMs = nowMs;
             firstIdOfTurn = nextId;
             repliesOfTurn = 0;
             if (use(to).isSaturated()) {
@@ -248,8 +258,19 @@ public final class CopyPacer {
         sender.send(to, new Ping(PING_ROUND, 2 * id + 1, false));
     }
 
-    /** Completes a measurement, given the time that a sync of this node takes. */
-    public void onPingReply(int from, Ping reply, long syncMs) {
+    /** Answers the ping of another node's pacer, or handles the reply of a release that sends no receipts. */
+    public void onPing(int from, Ping ping, long syncMs) {
+        if (ping.isReply()) {
+            onPingReceipt(from, new PingReceipt(ping.sentMs(), nowMs), syncMs);
+        } else if (sender.isOutdated(from, Feature.PING_RECEIPTS.version(), false)) {
+            sender.send(from, new Ping(PING_ROUND, ping.sentMs(), true));
+        } else {
+            sender.send(from, new PingReceipt(ping.sentMs(), nowMs));
+        }
+    }
+
+    /** Continues a measurement, given the time that a sync of this node takes. */
+    public void onPingReceipt(int from, PingReceipt reply, long syncMs) {
         Link link = links.get(from);
         long id = reply.sentMs() / 2;
         if (link == null) {
@@ -263,12 +284,12 @@ public final class CopyPacer {
         long elapsedMs = Math.max(0, nowMs - measurement.sentMs);
         if (reply.sentMs() % 2 == 0) {
             measurement.roundTripMs = elapsedMs;
+            measurement.firstArrivalMs = reply.receivedMs();
         } else if (link.measurements.remove().roundTripMs >= 0) {
-            link.estimate.record(
-                    measurement.bytes,
-                    Math.max(0, elapsedMs - measurement.roundTripMs),
-                    measurement.roundTripMs,
-                    syncMs);
+            // The gap between the replies vanishes if both queue on the peer's uplink, unlike that between the
+            // arrivals.
+            long gapMs = Math.max(elapsedMs - measurement.roundTripMs, reply.receivedMs() - measurement.firstArrivalMs);
+            link.estimate.record(measurement.bytes, Math.max(0, gapMs), measurement.roundTripMs, syncMs);
             link.saturatedMs = link.estimate.isSaturated() ? nowMs : link.saturatedMs;
             if (id >= firstIdOfTurn && ++repliesOfTurn == nextId - firstIdOfTurn) {
                 nextTurnMs = nowMs;

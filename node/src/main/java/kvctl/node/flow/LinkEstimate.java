@@ -40,17 +40,14 @@ final class LinkEstimate {
     private @Nullable Sample lastLongGap;
     private long lastLongGapCount;
     private long sampleCount;
+    private long lastOversizedCount = -MAX_SAMPLES_AFTER_GAP;
     private int slowerSamples;
     private long limitedSamples;
     private long roundTripMs;
 
-    /** Records that the link has needed {@code transmissionMs} for a message, in addition to its round trip. */
-    void record(long bytes, long transmissionMs, long sampledRoundTripMs) {
-        record(bytes, transmissionMs, sampledRoundTripMs, 0);
-    }
-
     /**
-     * Records a sample whose pings may each have waited for a sync. That wait does not depend on the size of the piece, so it
+     * Records that the link has needed {@code gapMs} for a message, in addition to its round trip. The pings may each have
+     * waited for a sync. That wait does not depend on the size of the piece, so it
      * would keep the pieces small on any link.
      */
     void record(long bytes, long gapMs, long sampledRoundTripMs, long syncMs) {
@@ -63,6 +60,9 @@ final class LinkEstimate {
         // A long first round trip may be a queue, in which case several large values would delay the heartbeats.
         boolean isOversized = bytes > Math.max(2 * FIRST_PIECE_BYTES, 3L * pieceBytes(1) / 2);
         long distanceMs = ++sampleCount <= CAUTIOUS_SAMPLES && isOversized ? 0 : roundTripMs;
+        if (isOversized) {
+            lastOversizedCount = sampleCount;
+        }
         boolean hasLongGap = transmissionMs >= MIN_PIECE_MS / 2;
         if (hasLongGap) {
             lastLongGap = new Sample(bytes, transmissionMs);
@@ -108,7 +108,7 @@ final class LinkEstimate {
 
     /**
      * Returns the bytes in flight below which another piece may follow. A recent long gap counts more than the best sample,
-     * because the gap vanishes whenever both replies queue on the peer's uplink.
+     * because the gap vanishes whenever TCP sends both pings in one segment.
      */
     long windowBytes() {
         if (lastLongGap != null && sampleCount - lastLongGapCount < MAX_SAMPLES_AFTER_GAP) {
@@ -124,6 +124,11 @@ final class LinkEstimate {
     /** Returns whether the rate has limited several pieces in a row, or a very large one. Packet loss or a stall delays only some. */
     boolean isSaturated() {
         return limitedSamples >= MIN_SATURATED_SAMPLES;
+    }
+
+    /** Returns whether a recent message was much larger than a piece, because a value cannot be split. */
+    boolean carriesOversizedValues() {
+        return sampleCount - lastOversizedCount < MAX_SAMPLES_AFTER_GAP;
     }
 
     /** Returns whether a slice of background work would occupy the link for longer than a piece should. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.node.control.ControlMessage;
 import kvctl.node.control.ControlMessage.Ping;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -43,7 +44,8 @@ class CopyPacerTest {
             for (int ms : new int[] {roundTripMs + bytes / bytesPerMs - gapMs, gapMs}) {
                 nowMs += ms;
                 pacer.setNowMs(nowMs);
-                pacer.onPingReply(PEER, pings.remove(0), 0);
+                pacer.onPingReceipt(
+                        PEER, new ControlMessage.PingReceipt(pings.remove(0).sentMs(), 0), 0);
             }
         }
     }

@@ -12,9 +12,9 @@ class LinkEstimateTest {
     @CsvSource({"1500, false", "15000, true"})
     void longerRoundTripMeansSaturationOnlyIfThePiecesCanCauseIt(int pieceBytes, boolean isSaturated) {
         LinkEstimate link = new LinkEstimate();
-        link.record(pieceBytes, 5, 2);
+        link.record(pieceBytes, 5, 2, 0);
         for (int i = 0; i < 10; i++) {
-            link.record(pieceBytes, 0, 120);
+            link.record(pieceBytes, 0, 120, 0);
         }
         assertThat(link.isSaturated()).isEqualTo(isSaturated);
     }
@@ -22,9 +22,9 @@ class LinkEstimateTest {
     @Test
     void A14_messagesSmallerThanAPieceCorrectASampleWithoutAGap() {
         LinkEstimate link = new LinkEstimate();
-        link.record(10_000, 0, 120);
+        link.record(10_000, 0, 120, 0);
         for (int i = 0; i < 3; i++) {
-            link.record(10_000, 40, 120);
+            link.record(10_000, 40, 120, 0);
         }
         assertThat(link.pieceBytes(4)).isEqualTo(6_250);
     }
@@ -32,10 +32,10 @@ class LinkEstimateTest {
     @Test
     void wideLinkGetsNoWindowWhenItsRoundTripGrows() {
         LinkEstimate link = new LinkEstimate();
-        link.record(10_000, 0, 1);
-        link.record(200_000, 0, 1);
+        link.record(10_000, 0, 1, 0);
+        link.record(200_000, 0, 1, 0);
         for (int i = 0; i < 30; i++) {
-            link.record(200_000, 0, 400);
+            link.record(200_000, 0, 400, 0);
         }
         assertThat(link.windowBytes()).isEqualTo(Long.MAX_VALUE);
     }
@@ -54,10 +54,10 @@ class LinkEstimateTest {
     void A14_firstLargeValuesWithASmallGapDoNotProveALinkWide() {
         LinkEstimate link = new LinkEstimate();
         for (int i = 0; i < 3; i++) {
-            link.record(50_000, 8, 200);
+            link.record(50_000, 8, 200, 0);
             assertThat(link.pieceBytes(2)).isLessThan(50_000);
         }
-        link.record(50_000, 8, 200);
+        link.record(50_000, 8, 200, 0);
         assertThat(link.pieceBytes(2))
                 .as("a wide, distant link is still recognized")
                 .isGreaterThan(100_000);

@@ -92,6 +92,7 @@ class PeerCodecTest {
                         List.of(new ControlMessage.LearnerProgress(2, 4, 17, MAX_LONG, 3)),
                         Map.of(2, 1)),
                 new ControlMessage.Ping(7, -5, true),
+                new ControlMessage.PingReceipt(7, -5),
                 new ControlMessage.LatencyProbe(9, true, false),
                 new ControlMessage.LatencyProbe(10, false, true),
                 new ControlMessage.LatencyReport(

@@ -410,6 +410,20 @@ public class BadNodeScenarioTest {
         }
     }
 
+    /** The writes need 200 kB per second, so they fill the uplink, while the window keeps its round trip short. */
+    @Test
+    void M17_leaderWhoseNarrowUplinkIsFilledByWritesIsReplaced() {
+        startWithLeaderN1();
+        for (int ms = 0; ms < 2_000 + PROMISED_MS; ms += 20) {
+            if (ms == 2_000) {
+                cluster.server(1).uplink().setRate(125_000);
+            }
+            var unused = admin.putAsync(KEY, new byte[2_000]);
+            cluster.runFor(20);
+        }
+        assertThat(cluster.leaderId(1)).isNotEqualTo(1);
+    }
+
     /** Starts to send a snapshot from n1 to the learner n4, which takes more than 20 seconds. */
     private void startCopyOverNarrowUplink() {
         start("nodes: 4\ngroups: {g1: [n1, n2, n3]}\nnode: {snapshot: {entries: 20}}");

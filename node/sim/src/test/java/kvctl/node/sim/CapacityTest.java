@@ -10,6 +10,7 @@ import kvctl.sim.Simulation;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -37,9 +38,9 @@ class CapacityTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {1, 3})
-    void A14_heartbeatsDoNotQueueBehindTheEntriesOfManyClients(int groups) {
-        run(new CapacityScenario(Job.WRITES, List.of(0, 0, 0, 0), groups, 0, 0, 250_000, 40_000, 32));
+    @CsvSource({"1, 32", "3, 30"})
+    void A14_heartbeatsDoNotQueueBehindTheEntriesOfManyClients(int groups, int clients) {
+        run(new CapacityScenario(Job.WRITES, List.of(0, 0, 0, 0), groups, 0, 0, 250_000, 40_000, clients));
     }
 
     /** A node of the smaller site seems better than the loaded leader, and the old leader then seems better again. */

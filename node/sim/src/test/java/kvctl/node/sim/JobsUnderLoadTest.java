@@ -40,7 +40,7 @@ public final class JobsUnderLoadTest {
     private static final int STEP_MS = 10;
     private static final int CLIENT_TIMEOUT_MS = 30_000;
 
-    /** A migration copies about 1 MB per second here, and the rows that were inserted meanwhile are copied twice. */
+    /** A migration copies about 1 MB per second here, including the rows that are inserted meanwhile. */
     private static final int MAX_JOB_MS = 60_000;
 
     /** Such a migration fills an uplink of 2 Mbit/s for about a minute. */
@@ -106,8 +106,9 @@ public final class JobsUnderLoadTest {
                     && (load == Kind.EXPIRING_INSERTS || load == Kind.TRANSACTIONS));
         }
 
+        /** Slowed writers share 16 kB per second, so the requests of more clients would wait for most of their timeout. */
         int clients() {
-            return isVeryNarrow() ? 16 : 256;
+            return isVeryNarrow() ? 10 : 256;
         }
 
         int valueBytes() {
