@@ -407,9 +407,11 @@ public final class NodeCore {
     }
 
     private long countClientOperations() {
-        return replicaManager.stateMachinesByGroup().values().stream()
-                .mapToLong(machine -> machine.readCount() + machine.writeCount())
-                .sum();
+        long operations = 0;
+        for (KvStateMachine machine : replicaManager.stateMachinesByGroup().values()) {
+            operations += machine.operationCount();
+        }
+        return operations;
     }
 
     /**

@@ -1,6 +1,6 @@
 package kvctl.node.placement;
 
-import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -31,10 +31,26 @@ public final class NodeLoad {
         long transmissionMs;
     }
 
+    /** The most recent times of one kind of disk operation. The loop adds one per sync, so this allocates nothing. */
+    private static final class DiskTimes {
+        private final int[] samplesMs = new int[DISK_SAMPLES];
+        private long count;
+
+        void add(long ms) {
+            samplesMs[(int) (count++ % DISK_SAMPLES)] = (int) Math.min(Integer.MAX_VALUE, Math.max(0, ms));
+        }
+
+        int medianMs() {
+            int[] sorted = Arrays.copyOf(samplesMs, (int) Math.min(count, DISK_SAMPLES));
+            Arrays.sort(sorted);
+            return count == 0 ? 0 : sorted[sorted.length / 2];
+        }
+    }
+
     private final Storage storage;
     private final Map<Integer, BusyLink> busyLinks = new TreeMap<>();
-    private final ArrayDeque<Integer> syncTimesMs = new ArrayDeque<>();
-    private final ArrayDeque<Integer> readTimesMs = new ArrayDeque<>();
+    private final DiskTimes syncTimes = new DiskTimes();
+    private final DiskTimes readTimes = new DiskTimes();
     private long lastSyncMs = Long.MIN_VALUE / 2;
     private boolean isSyncRequested;
     private long periodMs;
@@ -50,34 +66,23 @@ public final class NodeLoad {
 
     /** Records how long a sync has taken. */
     public void recordSync(long durationMs, long nowMs) {
-        addSample(syncTimesMs, durationMs);
+        syncTimes.add(durationMs);
         lastSyncMs = nowMs;
         isSyncRequested = false;
     }
 
     /** Records how long the reads of the tables have taken since the previous call, on any thread. */
     void sampleReads() {
-        storage.readTimer().takeSampleMs().ifPresent(ms -> addSample(readTimesMs, ms));
-    }
-
-    private static void addSample(ArrayDeque<Integer> samples, long ms) {
-        if (samples.size() == DISK_SAMPLES) {
-            samples.removeFirst();
-        }
-        samples.addLast((int) Math.min(Integer.MAX_VALUE, Math.max(0, ms)));
-    }
-
-    private static int median(ArrayDeque<Integer> samples) {
-        return samples.stream().sorted().skip(samples.size() / 2).findFirst().orElse(0);
+        storage.readTimer().takeSampleMs().ifPresent(readTimes::add);
     }
 
     public int syncMs() {
-        return median(syncTimesMs);
+        return syncTimes.medianMs();
     }
 
     /** Returns the time that the disk adds to a request, which is that of a sync or a read, whichever is longer. */
     int diskMs() {
-        return Math.max(syncMs(), median(readTimesMs));
+        return Math.max(syncMs(), readTimes.medianMs());
     }
 
     /** Measures a read, and a sync if the last one is older than {@code maxAgeMs}. A follower may have neither to do. */
