@@ -25,6 +25,9 @@ final class ForwardableLink implements Transport.Link {
         /** Returns the number of nodes that could forward a connection now. */
         int countForwarders();
 
+        /** Returns whether there is a choice. The client may have lost its own connection to the node that forwards now. */
+        boolean hasAlternativeForwarder();
+
         /** Returns how often to try forwarding after the direct path has failed. */
         int maxForwardAttempts();
 
@@ -166,7 +169,7 @@ final class ForwardableLink implements Transport.Link {
 
     private void tryOtherForwarderIfSlow(long nowMs) {
         long slowMs = spare == null ? forwarded.latency.pollSlowLatencyMs(nowMs) : 0;
-        if (slowMs > 0 && dialer.countForwarders() > 1) {
+        if (slowMs > 0 && dialer.hasAlternativeForwarder()) {
             spare = new Path();
             spare.link = dialer.connectThroughNext(spare);
             spareDeadlineMs = nowMs + slowMs / 2;

@@ -30,6 +30,7 @@ final class NodeDialer implements ForwardableLink.Dialer {
     private final ConnectionManager connections;
     private final NodeLink node;
     private final String address;
+    private int initialForwarderId;
     private int lastForwarderId;
     private boolean wasMisdirected;
 
@@ -55,6 +56,12 @@ final class NodeDialer implements ForwardableLink.Dialer {
     @Override
     public int countForwarders() {
         return findForwarders().size();
+    }
+
+    @Override
+    public boolean hasAlternativeForwarder() {
+        List<NodeLink> forwarders = findForwarders();
+        return forwarders.size() > 1 || forwarders.stream().anyMatch(other -> other.nodeId != initialForwarderId);
     }
 
     @Override
@@ -89,7 +96,9 @@ final class NodeDialer implements ForwardableLink.Dialer {
 
     @Override
     public Transport.Link connectThrough(int index, Transport.Listener listener) {
-        return connectThrough(findForwarders().get(index), listener);
+        NodeLink forwarder = findForwarders().get(index);
+        initialForwarderId = forwarder.nodeId;
+        return connectThrough(forwarder, listener);
     }
 
     @Override

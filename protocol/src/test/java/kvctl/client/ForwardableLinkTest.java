@@ -302,6 +302,11 @@ final class ForwardableLinkTest implements ForwardableLink.Dialer, Transport.Lis
     }
 
     @Override
+    public boolean hasAlternativeForwarder() {
+        return countForwarders() > 1;
+    }
+
+    @Override
     public int maxForwardAttempts() {
         return 2;
     }

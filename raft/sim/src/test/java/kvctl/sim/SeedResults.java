@@ -17,7 +17,8 @@ public final class SeedResults {
                 results.stream().filter(result -> result.violation() != null).toList();
         return failed.isEmpty()
                 ? ""
-                : failed.size() + " of " + results.size() + " seeds failed; the first:\n"
+                : failed.size() + " of " + results.size() + " seeds failed, "
+                        + failed.stream().map(SeedResult::seed).limit(20).toList() + "; the first:\n"
                         + failed.get(0).formatReport();
     }
 

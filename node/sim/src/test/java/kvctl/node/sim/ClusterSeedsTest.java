@@ -130,6 +130,13 @@ class ClusterSeedsTest {
         assertThat(ClusterSimulationRun.run(1_798_956_008_344L).violation()).isNull();
     }
 
+    /** In this seed, a client's only direct connection is to another node than the slow one that forwards for it. */
+    @Test
+    @Tag("ci")
+    void A13_clientLeavesASlowForwarderToWhichItHasNoConnectionOfItsOwn() {
+        assertThat(ClusterSimulationRun.run(960_064).violation()).isNull();
+    }
+
     /** In this seed, a leader with lossy links is exempt from takeovers for seconds, because it has sent a copy. */
     @Test
     @Tag("ci")
