@@ -64,7 +64,8 @@ public record LeaderScore(
                 .count();
 
         long presentMs = commitMs(members, id -> links.lowMs(id, leaderId));
-        boolean isSlower = commitMs(members, id -> links.lowMs(id, candidateId)) >= presentMs * 3 / 2 + MIN_DISTANCE_MS;
+        boolean isSlower = commitMs(members, id -> links.lowMs(id, candidateId))
+                >= Math.max(presentMs * 3 / 2, presentMs + MIN_DISTANCE_MS);
         boolean isMeasured = commitMs(members, id -> links.highMs(id, candidateId)) < Integer.MAX_VALUE;
         boolean hasFasterMajority = members.isQuorum(id -> id == candidateId
                 || gainedIds.contains(id)

@@ -49,6 +49,12 @@ class CapacityTest {
         assertThat(ClusterSimulationRun.run(860).violation()).isNull();
     }
 
+    /** The probes queue on the narrow uplinks, which adds 50 ms to every round trip and makes the sites seem similar. */
+    @Test
+    void M18_balancingAvoidsADistantSiteBehindNarrowUplinks() {
+        assertThat(ClusterSimulationRun.run(960090).violation()).isNull();
+    }
+
     /** The leader's distant links are almost slow, and the pieces of the copy queue on the uplink that they share. */
     @Test
     void M18_copyDoesNotMoveALeaderBetweenTwoSites() {
