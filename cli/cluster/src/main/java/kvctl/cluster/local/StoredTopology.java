@@ -9,6 +9,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
+import kvctl.node.topology.TopologyFile;
+import kvctl.node.topology.TopologyFile.MergeOrder;
 import kvctl.platform.PlatformFiles;
 import org.jspecify.annotations.Nullable;
 
@@ -43,8 +45,9 @@ public final class StoredTopology {
     public record Source(Path file, String declaredName) {}
 
     /** Records the user's topology file, so that later commands can compare the cluster with it. */
-    public static void writeSource(ClusterDir dir, Path file) throws IOException {
-        String text = Topology.read(file).cluster() + "\n" + file.toAbsolutePath();
+    public static void writeSource(ClusterDir dir, TopologyFile file) throws IOException {
+        String text = file.parse().cluster()
+                + (file.isPipe() ? "" : "\n" + file.path().toAbsolutePath());
         ClusterDir.writeAtomically(dir.sourceFileRecord(), text.getBytes(StandardCharsets.UTF_8));
     }
 
@@ -57,8 +60,9 @@ public final class StoredTopology {
     public static void writeBasePort(ClusterDir dir, Topology effective) throws IOException {
         Source source = readSource(dir);
         try {
-            Topology.Node declared =
-                    source == null ? null : Topology.read(source.file()).node(1);
+            Topology.Node declared = source == null
+                    ? null
+                    : parse(dir, TopologyFile.read(source.file()), null).node(1);
             Topology.Node actual = declared == null ? null : effective.present(declared.name());
             if (actual != null) {
                 String text = declared.port() + " " + actual.port();
@@ -74,17 +78,26 @@ public final class StoredTopology {
      *
      * @throws TopologyException if the file is invalid
      */
-    public static Topology readUserFile(ClusterDir dir, Path file) {
-        Topology topology = Topology.read(file);
+    public static Topology readUserFile(ClusterDir dir, TopologyFile file) {
+        Topology topology = parse(dir, file, null);
         try {
             String[] ports = Files.readString(dir.basePortRecord()).split(" ", 2);
             return ports.length == 2
                             && Integer.parseInt(ports[0]) == topology.node(1).port()
-                    ? Topology.readWithBasePort(file, Integer.parseInt(ports[1]))
+                    ? parse(dir, file, Integer.parseInt(ports[1]))
                     : topology;
         } catch (IOException | NumberFormatException e) {
             return topology;
         }
+    }
+
+    /**
+     * Parses a user's topology file so that the cluster, if it exists, keeps the ids of its nodes and groups.
+     *
+     * @param basePort the value that replaces {@code base_port}, or null
+     */
+    public static Topology parse(ClusterDir dir, TopologyFile file, @Nullable Integer basePort) {
+        return file.parse(dir.exists() ? file.findMergeOrderOf(read(dir)) : MergeOrder.IN_PLACE, basePort);
     }
 
     /** Returns the user's topology file, or null if none is recorded or it no longer exists. */

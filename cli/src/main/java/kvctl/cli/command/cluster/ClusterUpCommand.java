@@ -1,7 +1,6 @@
 package kvctl.cli.command.cluster;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -42,6 +41,7 @@ import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
+import kvctl.node.topology.TopologyFile;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -100,7 +100,7 @@ final class ClusterUpCommand implements Callable<Integer> {
     @Option(
             names = {"-f", "--file"},
             paramLabel = "FILE",
-            description = "The topology file (YAML).")
+            description = "The topology file (YAML); - is standard input.")
     private @Nullable Path file;
 
     @Option(
@@ -161,6 +161,9 @@ final class ClusterUpCommand implements Callable<Integer> {
     @Option(names = "--insecure", description = "Accept connections from other machines even without TLS and tokens.")
     private boolean insecure;
 
+    /** The content of {@link #file}. */
+    private @Nullable TopologyFile source;
+
     /** True while this command owns running nodes that it must kill if a second signal forces it to exit. */
     private volatile boolean killNodesOnAbort;
 
@@ -180,9 +183,10 @@ final class ClusterUpCommand implements Callable<Integer> {
         if (apply && file == null) {
             throw UserException.usage("--apply needs the topology: -f FILE.", null);
         }
+        source = file == null ? null : TopologyFiles.read(shell, file);
         warnIfFileAdoptsCluster(home);
         TopologyDiff diff =
-                file == null ? null : TopologyDiff.compute(home, file, requestedClusterName(home), basePort, apply);
+                file == null ? null : TopologyDiff.compute(home, source, requestedClusterName(home), basePort, apply);
         if (diff != null) {
             return printOrApplyTopologyDiff(diff, waitMs);
         }
@@ -204,23 +208,23 @@ final class ClusterUpCommand implements Callable<Integer> {
 
     /** Warns if the file names a cluster whose last file is in another directory, as two projects' cluster.yaml would. */
     private void warnIfFileAdoptsCluster(Path home) throws IOException {
-        if (file == null || existingName != null || name != null || !Files.isRegularFile(file)) {
+        if (file == null || existingName != null || name != null || source.isPipe()) {
             return;
         }
         ClusterDir dir;
         try {
-            dir = ClusterDir.of(home, Topology.read(file).cluster());
+            dir = ClusterDir.of(home, source.parse().cluster());
         } catch (TopologyException e) {
             throw TopologyFiles.toConfigError(e);
         }
-        StoredTopology.Source source = StoredTopology.readSource(dir);
-        if (source != null
-                && !source.file()
+        StoredTopology.Source earlier = StoredTopology.readSource(dir);
+        if (earlier != null
+                && !earlier.file()
                         .toRealPath()
                         .getParent()
                         .equals(file.toRealPath().getParent())) {
             shell.printWarning("Cluster '" + dir.name() + "' already exists, with the data that it got under "
-                    + source.file() + ". To start a separate cluster, add --name NAME and --base-port auto.");
+                    + earlier.file() + ". To start a separate cluster, add --name NAME and --base-port auto.");
         }
     }
 
@@ -267,7 +271,7 @@ final class ClusterUpCommand implements Callable<Integer> {
 
     /** Returns the hint for a port that is in use, which repeats this command with {@code --base-port auto}. */
     private String hintForTakenPort(ClusterStartPlan plan) {
-        if (file != null && BasePort.setsNodePorts(file)) {
+        if (file != null && BasePort.setsNodePorts(source)) {
             return "change the ports in " + file + ", or remove them and add --base-port auto";
         }
         List<String> words = new ArrayList<>(List.of("kvctl", "cluster", "up"));
@@ -339,7 +343,7 @@ final class ClusterUpCommand implements Callable<Integer> {
         if (dryRun) {
             return diff.printCommands(shell);
         }
-        StoredTopology.writeSource(diff.dir(), file);
+        StoredTopology.writeSource(diff.dir(), source);
         recordBasePort(diff.dir(), diff.desired());
         if (!apply) {
             throw diff.applyOptionRequiredError();
@@ -380,10 +384,10 @@ final class ClusterUpCommand implements Callable<Integer> {
 
     /** Fails, or warns in a dry run, if the running cluster has other settings than the topology file. */
     private void checkSettingsAreInEffect(ClusterDir dir) throws IOException {
-        Topology desired = BasePort.readFile(dir, file, basePort);
+        Topology desired = BasePort.readFile(dir, source, basePort);
         UnappliedChanges changes = UnappliedChanges.compare(new TopologyDiff(dir, file, desired), false);
         if (!dryRun) {
-            StoredTopology.writeSource(dir, file);
+            StoredTopology.writeSource(dir, source);
             recordBasePort(dir, desired);
         }
         if (changes != null && dryRun) {
@@ -408,7 +412,7 @@ final class ClusterUpCommand implements Callable<Integer> {
         return ClusterStartPlan.fromRequest(
                 home,
                 new ClusterStartPlan.ClusterUpOptions(
-                        file, clusterName, nodes, groups, firstPort, requested, programOptions.firstNodeNumber()));
+                        source, clusterName, nodes, groups, firstPort, requested, programOptions.firstNodeNumber()));
     }
 
     /**
@@ -476,7 +480,7 @@ final class ClusterUpCommand implements Callable<Integer> {
         ClusterStartPlan plan = new ClusterStartPlan(requestedPlan.dir(), topology, requestedPlan.existing());
         plan.persist(launch);
         if (file != null) {
-            StoredTopology.writeSource(plan.dir(), file);
+            StoredTopology.writeSource(plan.dir(), source);
         }
         recordBasePort(plan.dir(), plan.topology());
         NodeStartupCoordinator boot =

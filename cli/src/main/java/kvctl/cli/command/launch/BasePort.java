@@ -1,11 +1,11 @@
 package kvctl.cli.command.launch;
 
-import java.nio.file.Path;
 import java.util.List;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
+import kvctl.node.topology.TopologyFile;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +38,7 @@ public final class BasePort implements ITypeConverter<Integer> {
      * @param basePort the value of the option, or null to use the one that the cluster was last started with
      * @throws UserException if the option is given and the file sets the port of a node
      */
-    public static Topology readFile(ClusterDir dir, Path file, @Nullable Integer basePort) {
+    public static Topology readFile(ClusterDir dir, TopologyFile file, @Nullable Integer basePort) {
         if (basePort != null && setsNodePorts(file)) {
             throw UserException.usage(
                     "--base-port can't be combined with " + file + ", which sets the ports of single nodes.",
@@ -47,16 +47,16 @@ public final class BasePort implements ITypeConverter<Integer> {
         if (!isNumber(basePort)) {
             return StoredTopology.readUserFile(dir, file);
         }
-        requireValidRange(basePort, Topology.read(file).nodes().size());
-        return Topology.readWithBasePort(file, basePort);
+        requireValidRange(basePort, file.parse().nodes().size());
+        return StoredTopology.parse(dir, file, basePort);
     }
 
     /** Returns true if the file has a node whose port does not depend on {@code base_port}. */
-    public static boolean setsNodePorts(Path file) {
-        Topology topology = Topology.read(file);
+    public static boolean setsNodePorts(TopologyFile file) {
+        Topology topology = file.parse();
         int otherBase = topology.node(1).port() == 1 ? 2 : 1;
         try {
-            return Topology.readWithBasePort(file, otherBase).nodes().stream()
+            return file.parse(TopologyFile.MergeOrder.IN_PLACE, otherBase).nodes().stream()
                     .anyMatch(node -> node.port() == topology.node(node.id()).port());
         } catch (TopologyException e) {
             return true; // Only a port of a single node can collide with the moved ones.

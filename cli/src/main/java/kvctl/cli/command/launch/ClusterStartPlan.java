@@ -22,6 +22,7 @@ import kvctl.cluster.view.Poll;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
+import kvctl.node.topology.TopologyFile;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * @param existing whether the cluster already exists, in which case its data is reused
  */
 public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existing) {
-    static final String DEFAULT_NAME = "demo";
+    static final String DEFAULT_NAME = TopologyFile.DEFAULT_CLUSTER;
     static final int DEFAULT_NODES = 3;
 
     /**
@@ -59,7 +60,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      * @param firstNodeNumber the number in the name of the program's first node
      */
     public record ClusterUpOptions(
-            @Nullable Path file,
+            @Nullable TopologyFile file,
             @Nullable String name,
             @Nullable Integer nodes,
             @Nullable Integer groups,
@@ -91,7 +92,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
         }
         try {
             String defaultName = request.program() == null ? DEFAULT_NAME : DEFAULT_PROGRAM_CLUSTER_NAME;
-            Topology requested = request.file() == null ? null : Topology.read(request.file());
+            Topology requested = request.file() == null ? null : request.file().parse();
             String name = request.name() != null
                     ? request.name()
                     : requested != null

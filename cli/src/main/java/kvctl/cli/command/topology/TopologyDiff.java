@@ -23,6 +23,7 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
+import kvctl.node.topology.TopologyFile;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -55,10 +56,9 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
      *     last used
      */
     public static @Nullable TopologyDiff compute(
-            Path home, Path file, @Nullable String name, @Nullable Integer basePort, boolean force) {
+            Path home, TopologyFile file, @Nullable String name, @Nullable Integer basePort, boolean force) {
         try {
-            ClusterDir dir =
-                    ClusterDir.of(home, name == null ? Topology.read(file).cluster() : name);
+            ClusterDir dir = ClusterDir.of(home, name == null ? file.parse().cluster() : name);
             Topology desired = BasePort.readFile(dir, file, basePort);
             if (desired.program() != null && force) {
                 throw UserException.usage(
@@ -66,7 +66,7 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
             } else if (!dir.exists() || !dir.running() || desired.program() != null || ProgramHostDir.existsIn(dir)) {
                 return null;
             }
-            TopologyDiff diff = new TopologyDiff(dir, file, desired);
+            TopologyDiff diff = new TopologyDiff(dir, file.path(), desired);
             boolean canChange =
                     changedFixedSettings(StoredTopology.read(dir), desired).isEmpty();
             if (!canChange || !(force || diff.haveMembersChanged())) {

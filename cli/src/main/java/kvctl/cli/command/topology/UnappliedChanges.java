@@ -9,6 +9,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
+import kvctl.node.topology.TopologyFile;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -35,7 +36,7 @@ public record UnappliedChanges(String message, String hint) {
         }
         Topology desired;
         try {
-            desired = StoredTopology.readUserFile(dir, source.file());
+            desired = StoredTopology.readUserFile(dir, TopologyFile.read(source.file()));
         } catch (TopologyException e) {
             return new UnappliedChanges(
                     source.file() + " has errors, so its settings may not be in effect.",

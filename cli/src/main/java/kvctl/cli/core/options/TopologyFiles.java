@@ -2,9 +2,11 @@ package kvctl.cli.core.options;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import kvctl.cli.core.shell.Shell;
 import kvctl.node.topology.NameConflicts;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
+import kvctl.node.topology.TopologyFile;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -13,6 +15,21 @@ import org.jspecify.annotations.Nullable;
 /** Helpers for the commands that read a topology file. */
 public final class TopologyFiles {
     private TopologyFiles() {}
+
+    /** Reads the file that a command was given, or standard input for {@code -}. */
+    public static TopologyFile read(Shell shell, Path file) {
+        boolean isStdin = file.toString().equals("-");
+        if (isStdin && shell.isStdinReservedForCommands()) {
+            throw UserException.usage(
+                    "Standard input is already used for the commands, so it can't supply a topology, too.",
+                    "save the topology in a file, and give its name");
+        }
+        try {
+            return isStdin ? TopologyFile.read(shell.console().in(), file) : TopologyFile.read(file);
+        } catch (TopologyException e) {
+            throw toConfigError(e);
+        }
+    }
 
     public static UserException toConfigError(TopologyException e) {
         return new UserException(ExitCode.CONFIG, e.getMessage(), null, e);

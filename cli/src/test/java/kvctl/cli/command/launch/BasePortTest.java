@@ -10,15 +10,23 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import kvctl.cli.TestConsole;
+import kvctl.cli.core.options.TopologyFiles;
+import kvctl.cli.core.shell.GlobalSettings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
+import kvctl.node.topology.TopologyFile;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how {@code cluster up --base-port} assigns and reserves ports. */
 final class BasePortTest {
+    private static final String MERGED_NODES =
+            "core: &core { a: {}, b: {}, c: {} }\nnodes: { <<: *core, c: { heap: 512m } }";
+
     @TempDir
     Path home;
 
@@ -28,12 +36,40 @@ final class BasePortTest {
         ClusterStartPlan plan = plan(file, 7300);
         assertThat(ports(plan)).containsExactly(7300, 7301);
         plan.persist(Launch.PLAIN);
-        StoredTopology.writeSource(plan.dir(), file);
+        StoredTopology.writeSource(plan.dir(), TopologyFile.read(file));
         StoredTopology.writeBasePort(plan.dir(), plan.topology());
         assertThat(ports(plan(file, null))).containsExactly(7300, 7301);
         assertThat(ports(plan(null, 7400))).containsExactly(7400, 7401);
         Files.writeString(file, "nodes: [a, b]\nbase_port: 7500\n");
         assertThat(ports(plan(file, null))).containsExactly(7500, 7501);
+    }
+
+    @Test
+    void overridingAMergedNodeKeepsThePorts() throws IOException {
+        Path file = Files.writeString(home.resolve("t.yaml"), MERGED_NODES);
+        assertThat(names(plan(file, null))).containsExactly("a", "b", "c");
+    }
+
+    @Test
+    void clusterOfAnEarlierReleaseKeepsItsOrderOfMergedNodes() throws IOException {
+        Path file = Files.writeString(home.resolve("demo.yaml"), MERGED_NODES);
+        new ClusterStartPlan(ClusterDir.of(home, "demo"), Topology.read(file), false).persist(Launch.PLAIN);
+        assertThat(names(plan(file, null))).containsExactly("c", "a", "b");
+        assertThat(ports(plan(file, 7300))).containsExactly(7300, 7301, 7302);
+    }
+
+    @Test
+    void topologyIsReadOnceFromStandardInput() {
+        TestConsole kv = new TestConsole();
+        kv.env.put("KVCTL_HOME", home.toString());
+        kv.setInput("{ nodes: [a, b], base_port: 7200 }");
+        Shell shell = new Shell(kv.console(), GlobalSettings.fromEnvironment(kv.env));
+        ClusterStartPlan plan = ClusterStartPlan.fromRequest(
+                home,
+                new ClusterStartPlan.ClusterUpOptions(
+                        TopologyFiles.read(shell, Path.of("-")), null, null, null, 7300, null, null));
+        assertThat(plan.dir().name()).isEqualTo("demo");
+        assertThat(ports(plan)).containsExactly(7300, 7301);
     }
 
     @Test
@@ -68,7 +104,13 @@ final class BasePortTest {
 
     private ClusterStartPlan plan(@Nullable Path file, @Nullable Integer basePort) {
         return ClusterStartPlan.fromRequest(
-                home, new ClusterStartPlan.ClusterUpOptions(file, "demo", null, null, basePort, null, null));
+                home,
+                new ClusterStartPlan.ClusterUpOptions(
+                        file == null ? null : TopologyFile.read(file), "demo", null, null, basePort, null, null));
+    }
+
+    private static List<String> names(ClusterStartPlan plan) {
+        return plan.topology().nodes().stream().map(Topology.Node::name).toList();
     }
 
     private static List<Integer> ports(ClusterStartPlan plan) {

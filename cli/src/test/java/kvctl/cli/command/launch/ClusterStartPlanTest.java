@@ -18,6 +18,7 @@ import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
+import kvctl.node.topology.TopologyFile;
 import kvctl.platform.ProcFileSystem;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -47,13 +48,12 @@ class ClusterStartPlanTest {
     @ValueSource(strings = {"nodes: [g1, b]", "nodes: [controller]", "nodes: 3\ngroups: [n2]"})
     void onlyExistingClusterMayHaveNodeWithNameOfGroup(String yaml) throws IOException {
         Path file = Files.writeString(home.resolve("demo.yaml"), yaml);
-        ClusterStartPlan.ClusterUpOptions request =
-                new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null);
-        assertThatThrownBy(() -> ClusterStartPlan.fromRequest(home, request))
+        assertThatThrownBy(() -> ClusterStartPlan.fromRequest(home, requestFor(file)))
                 .hasMessageContaining("both a node and a group");
 
         new ClusterStartPlan(ClusterDir.of(home, "demo"), Topology.read(file), false).persist(Launch.PLAIN);
-        assertThat(ClusterStartPlan.fromRequest(home, request).existing()).isTrue();
+        assertThat(ClusterStartPlan.fromRequest(home, requestFor(file)).existing())
+                .isTrue();
         assertThat(ClusterStartPlan.fromRequest(home, EMPTY_REQUEST).existing()).isTrue();
     }
 
@@ -79,8 +79,7 @@ class ClusterStartPlanTest {
     void portOptionKeepsTlsAndOtherSettingsOfExistingCluster() throws IOException {
         Path file = Files.writeString(
                 home.resolve("demo.yaml"), "nodes: 3\ntls: certs\ntokens: certs\nnode: {heap: 512m}\n");
-        ClusterStartPlan first = ClusterStartPlan.fromRequest(
-                home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null));
+        ClusterStartPlan first = ClusterStartPlan.fromRequest(home, requestFor(file));
         first.persist(Launch.PLAIN);
         Topology moved = ClusterStartPlan.fromRequest(
                         home, new ClusterStartPlan.ClusterUpOptions(null, null, null, null, 7400, null, null))
@@ -93,8 +92,7 @@ class ClusterStartPlanTest {
     @ValueSource(strings = {"tls", "tokens"})
     void hintForMissingSecretsNamesTheFileOfANewCluster(String setting) throws IOException {
         Path file = Files.writeString(home.resolve("new.yaml"), "nodes: 1\n" + setting + ": certs\n");
-        ClusterStartPlan plan = ClusterStartPlan.fromRequest(
-                home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null));
+        ClusterStartPlan plan = ClusterStartPlan.fromRequest(home, requestFor(file));
         assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, file, ""))
                 .isInstanceOfSatisfying(
                         UserException.class, error -> assertThat(error.hint()).contains("cluster certs -f " + file));
@@ -137,12 +135,10 @@ class ClusterStartPlanTest {
         String three =
                 "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}, c: {port: 7203}}\ngroups: {g: [a, b, c]}\n";
         Path file = Files.writeString(home.resolve("my lab.yaml"), three);
-        ClusterStartPlan.ClusterUpOptions request =
-                new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null);
-        ClusterStartPlan first = ClusterStartPlan.fromRequest(home, request);
+        ClusterStartPlan first = ClusterStartPlan.fromRequest(home, requestFor(file));
         first.persist(Launch.PLAIN);
         Files.writeString(file, three.replace("}}", "}, d: {port: 7204}}"));
-        assertThat(hintForRejectedRequest(request).lines())
+        assertThat(hintForRejectedRequest(requestFor(file)).lines())
                 .satisfiesExactly(
                         keep -> assertThat(keep)
                                 .isEqualTo(
@@ -155,7 +151,7 @@ class ClusterStartPlanTest {
                         purge -> assertThat(purge.strip())
                                 .startsWith("kvctl cluster down lab --purge deletes all data of 'lab' permanently"));
         first.dir().write("a", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
-        assertThat(hintForRejectedRequest(request))
+        assertThat(hintForRejectedRequest(requestFor(file)))
                 .startsWith("it keeps running unchanged: kvctl -c lab status")
                 .contains("so first stop the old one, which keeps its data: kvctl cluster down lab");
         assertThat(hintForRejectedRequest(
@@ -170,14 +166,14 @@ class ClusterStartPlanTest {
     void clusterStartsFromTopologyFileAfterMembershipChanges() throws IOException {
         String two = "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}}\ngroups: {g: [a, b]}\n";
         Path file = Files.writeString(home.resolve("lab.yaml"), two);
-        ClusterStartPlan.ClusterUpOptions request =
-                new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null);
-        ClusterStartPlan first = ClusterStartPlan.fromRequest(home, request);
+        ClusterStartPlan first = ClusterStartPlan.fromRequest(home, requestFor(file));
         Topology grown =
                 first.topology().adding(3, "c", "127.0.0.1", 7203).removing(1).adding(4, "a", "127.0.0.1", 7204);
         new ClusterStartPlan(first.dir(), grown, true).persist(Launch.PLAIN);
         Files.writeString(file, two.replace("7202", "7302"));
-        assertThat(ClusterStartPlan.fromRequest(home, request).topology().present())
+        assertThat(ClusterStartPlan.fromRequest(home, requestFor(file))
+                        .topology()
+                        .present())
                 .extracting(Topology.Node::address)
                 .containsExactly("127.0.0.1:7302", "127.0.0.1:7203", "127.0.0.1:7204");
         new ClusterStartPlan(first.dir(), grown.removing(4), true).persist(Launch.PLAIN);
@@ -185,9 +181,15 @@ class ClusterStartPlanTest {
         String after = "cluster: lab\nnodes: {b: {port: 7402}, c: {port: 7203}}\ngroups: {g: [b, c]}\n";
         Files.writeString(first.dir().appliedFile(), after);
         Files.writeString(file, after);
-        assertThat(ClusterStartPlan.fromRequest(home, request).topology().present())
+        assertThat(ClusterStartPlan.fromRequest(home, requestFor(file))
+                        .topology()
+                        .present())
                 .extracting(Topology.Node::address)
                 .containsExactly("127.0.0.1:7402", "127.0.0.1:7203");
+    }
+
+    private static ClusterStartPlan.ClusterUpOptions requestFor(Path file) {
+        return new ClusterStartPlan.ClusterUpOptions(TopologyFile.read(file), null, null, null, null, null, null);
     }
 
     private String hintForRejectedRequest(ClusterStartPlan.ClusterUpOptions request) {
@@ -214,16 +216,21 @@ class ClusterStartPlanTest {
         Path file = Files.writeString(
                 home.resolve("t.yaml"), "cluster: filed\nnodes: {a: {port: 7201}}\ngroups: {g: [a]}\n");
         assertThat(ClusterStartPlan.fromRequest(
-                                home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null))
+                                home,
+                                new ClusterStartPlan.ClusterUpOptions(
+                                        TopologyFile.read(file), null, null, null, null, null, null))
                         .dir()
                         .name())
                 .isEqualTo("filed");
         ClusterStartPlan named = ClusterStartPlan.fromRequest(
-                home, new ClusterStartPlan.ClusterUpOptions(file, "mine", null, null, null, null, null));
+                home,
+                new ClusterStartPlan.ClusterUpOptions(TopologyFile.read(file), "mine", null, null, null, null, null));
         assertThat(named.dir().name()).isEqualTo("mine");
         assertThat(named.topology().cluster()).isEqualTo("mine");
         assertThatThrownBy(() -> ClusterStartPlan.fromRequest(
-                        home, new ClusterStartPlan.ClusterUpOptions(file, null, 3, null, null, null, null)))
+                        home,
+                        new ClusterStartPlan.ClusterUpOptions(
+                                TopologyFile.read(file), null, 3, null, null, null, null)))
                 .satisfies(e -> assertThat(((UserException) e).code()).isEqualTo(ExitCode.USAGE));
     }
 
@@ -232,7 +239,9 @@ class ClusterStartPlanTest {
         Path file = Files.writeString(
                 home.resolve("t.yaml"), "cluster: x\nnodez: {}\nnodes: {a: {prot: 1}}\ngroups: {g: [a]}\n");
         assertThatThrownBy(() -> ClusterStartPlan.fromRequest(
-                        home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null)))
+                        home,
+                        new ClusterStartPlan.ClusterUpOptions(
+                                TopologyFile.read(file), null, null, null, null, null, null)))
                 .hasMessageContaining("nodez")
                 .hasMessageContaining("prot")
                 .satisfies(ClusterStartPlanTest::assertConfigError);
@@ -271,8 +280,7 @@ class ClusterStartPlanTest {
             Path file = Files.writeString(
                     home.resolve("t.yaml"),
                     "cluster: x\nnodes: {a: {port: 7201, host: " + host + "}}\ngroups: {g: [a]}\n");
-            ClusterStartPlan plan = ClusterStartPlan.fromRequest(
-                    home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null, null));
+            ClusterStartPlan plan = ClusterStartPlan.fromRequest(home, requestFor(file));
             assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, null, ""))
                     .hasMessageContaining(host + ":7201")
                     .satisfies(ClusterStartPlanTest::assertConfigError);

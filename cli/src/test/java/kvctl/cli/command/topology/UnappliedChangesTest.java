@@ -13,6 +13,7 @@ import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
+import kvctl.node.topology.TopologyFile;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -57,7 +58,7 @@ final class UnappliedChangesTest {
     private void store(String yaml) throws IOException {
         Topology topology = Topology.read(Files.writeString(file, yaml));
         StoredTopology.write(dir, topology);
-        StoredTopology.writeSource(dir, file);
+        StoredTopology.writeSource(dir, TopologyFile.read(file));
         dir.write(StoredTopology.toEndpoints(topology, 1));
     }
 

@@ -1,8 +1,5 @@
 package kvctl.node.topology;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,8 +10,6 @@ import kvctl.protocol.HashRing;
 import kvctl.protocol.Internal;
 import kvctl.protocol.Placement;
 import kvctl.protocol.ShardMap;
-import kvctl.text.FileErrorMessages;
-import kvctl.text.TextDecoder;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,8 +56,6 @@ public record Topology(
      * use it.
      */
     public static final String CONTROLLER = "controller";
-
-    private static final int MAX_FILE_BYTES = 1 << 20;
 
     /**
      * One node process of the cluster. Other nodes and the stored state identify it by its id, so its name and address
@@ -380,7 +373,7 @@ public record Topology(
      * @throws TopologyException with all problems of the file, in file order
      */
     public static Topology read(Path file) {
-        return read(file, true, null);
+        return TopologyFile.read(file).parseAsInEarlierReleases(null);
     }
 
     /**
@@ -388,7 +381,7 @@ public record Topology(
      * value.
      */
     public static Topology readWithBasePort(Path file, int basePort) {
-        return read(file, true, basePort);
+        return TopologyFile.read(file).parseAsInEarlierReleases(basePort);
     }
 
     /**
@@ -398,27 +391,7 @@ public record Topology(
      * @throws TopologyException with all problems of the file, in file order
      */
     public static Topology readGenerated(Path file) {
-        return read(file, false, null);
-    }
-
-    private static Topology read(Path file, boolean isHandwritten, @Nullable Integer basePort) {
-        try {
-            if (Files.size(file) > MAX_FILE_BYTES) {
-                throw TopologyException.withSingleProblem(file + " is larger than 1 MiB, so it can't be a topology.");
-            }
-            TopologyReader reader = new TopologyReader(
-                    file.getFileName().toString(), TextDecoder.readFile(file, MAX_FILE_BYTES), isHandwritten);
-            Topology read = basePort == null ? reader.read() : reader.readWithBasePort(basePort);
-            return read.withServiceSettings(
-                    read.service.withResolvedDirectories(file.toAbsolutePath().getParent()));
-        } catch (TextDecoder.UnreadableTextException e) {
-            throw new TopologyException(List.of(new TopologyException.Problem(
-                    file.getFileName().toString(), e.line(), e.column(), e.getMessage() + ".", "")));
-        } catch (NoSuchFileException e) {
-            throw TopologyException.withSingleProblem("There is no file " + file + ".");
-        } catch (IOException e) {
-            throw TopologyException.withSingleProblem("Can't read " + file + ": " + FileErrorMessages.reason(e) + ".");
-        }
+        return TopologyFile.read(file).parseGenerated();
     }
 
     /**
@@ -515,7 +488,7 @@ public record Topology(
         return new Topology(name, shards, nodes, controller, groups, service, placement);
     }
 
-    private Topology withServiceSettings(Service newService) {
+    Topology withServiceSettings(Service newService) {
         return new Topology(cluster, shards, nodes, controller, groups, newService, placement);
     }
 

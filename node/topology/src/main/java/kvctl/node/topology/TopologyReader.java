@@ -13,6 +13,7 @@ import kvctl.node.topology.Topology.RedisRoute;
 import kvctl.node.topology.Topology.Service;
 import kvctl.node.topology.Topology.Settings;
 import kvctl.node.topology.Topology.StorageKind;
+import kvctl.node.topology.TopologyFile.MergeOrder;
 import kvctl.node.topology.YamlTree.Field;
 import kvctl.node.topology.YamlTree.Mapping;
 import kvctl.node.topology.YamlTree.Position;
@@ -61,7 +62,8 @@ final class TopologyReader {
     private static final long MAX_HEAP_BYTES = 1L << 40;
 
     private @Nullable Integer basePortOverride;
-    private final String fileName;
+    private MergeOrder mergeOrder = MergeOrder.OWN_ENTRIES_FIRST;
+    private String defaultCluster;
     private final TopologySource source;
 
     /** Whether the cluster name, the groups and their nodes may be omitted; see {@link Topology#readGenerated}. */
@@ -77,9 +79,18 @@ final class TopologyReader {
     private final Map<String, String> reusedNames = new LinkedHashMap<>();
 
     TopologyReader(String fileName, String yaml, boolean isHandwritten) {
-        this.fileName = fileName;
+        this.defaultCluster = TopologyShortForms.toClusterName(fileName);
         this.isHandwritten = isHandwritten;
         this.source = new TopologySource(fileName, yaml, isHandwritten);
+    }
+
+    void setMergeOrder(MergeOrder order) {
+        mergeOrder = order;
+    }
+
+    /** Replaces the default name of the cluster, which is otherwise derived from the name of the file. */
+    void setDefaultCluster(String name) {
+        defaultCluster = name;
     }
 
     /** Reads the topology as if its {@code base_port} had the given value. */
@@ -89,7 +100,7 @@ final class TopologyReader {
     }
 
     Topology read() {
-        Map<String, Field> top = parseFields(source.parseYaml(), "a topology", TOP_LEVEL_FIELDS);
+        Map<String, Field> top = parseFields(source.parseYaml(mergeOrder), "a topology", TOP_LEVEL_FIELDS);
         String cluster = parseClusterName(top);
         if (top.containsKey("program")) {
             return parseExternalProgramTopology(cluster, top);
@@ -162,13 +173,12 @@ final class TopologyReader {
         } else if (!isHandwritten) {
             return reportMissingField("cluster", "");
         }
-        String name = TopologyShortForms.toClusterName(fileName);
-        if (!Topology.isName(name)) {
+        if (!Topology.isName(defaultCluster)) {
             source.reportProblem(
                     new Position(1, 1),
                     "the cluster can't be named after this file; add a line such as 'cluster: demo'.");
         }
-        return name;
+        return defaultCluster;
     }
 
     private Topology parseExternalProgramTopology(String cluster, Map<String, Field> top) {

@@ -10,6 +10,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import kvctl.node.topology.TopologyException.Problem;
+import kvctl.node.topology.TopologyFile.MergeOrder;
 import kvctl.node.topology.YamlTree.Field;
 import kvctl.node.topology.YamlTree.Mapping;
 import kvctl.node.topology.YamlTree.Position;
@@ -55,10 +56,11 @@ final class TopologySource {
         }
     }
 
-    Mapping parseYaml() {
+    Mapping parseYaml(MergeOrder mergeOrder) {
         try {
             YamlValue root = YamlTree.read(
-                    Arrays.stream(lines).map(TopologySource::normalizeLine).collect(Collectors.joining("\n")));
+                    Arrays.stream(lines).map(TopologySource::normalizeLine).collect(Collectors.joining("\n")),
+                    mergeOrder);
             if (root instanceof Mapping mapping) {
                 return mapping;
             }

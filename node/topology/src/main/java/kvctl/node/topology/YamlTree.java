@@ -1,9 +1,12 @@
 package kvctl.node.topology;
 
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import kvctl.node.topology.TopologyFile.MergeOrder;
 import org.jspecify.annotations.Nullable;
 import org.yaml.snakeyaml.LoaderOptions;
 import org.yaml.snakeyaml.composer.Composer;
@@ -71,12 +74,15 @@ final class YamlTree {
         }
     }
 
+    private final MergeOrder mergeOrder;
     private int valueCount;
 
-    private YamlTree() {}
+    private YamlTree(MergeOrder mergeOrder) {
+        this.mergeOrder = mergeOrder;
+    }
 
     /** Parses the text and returns its only YAML document, or null if there is none. */
-    static @Nullable YamlValue read(String yaml) throws SyntaxException {
+    static @Nullable YamlValue read(String yaml, MergeOrder mergeOrder) throws SyntaxException {
         LoaderOptions options = new LoaderOptions();
         options.setMaxAliasesForCollections(MAX_VALUES);
         options.setNestingDepthLimit(MAX_DEPTH);
@@ -88,7 +94,7 @@ final class YamlTree {
                 throw syntaxError(
                         composer.getNode(), "a topology is a single YAML document, but a second one begins here");
             }
-            return root == null ? null : new YamlTree().convertNode(root, 0);
+            return root == null ? null : new YamlTree(mergeOrder).convertNode(root, 0);
         } catch (MarkedYAMLException e) {
             String problem = e.getProblem()
                     .replaceFirst("^found undefined alias (.*)", "there is no anchor '$1' above this line");
@@ -137,6 +143,7 @@ final class YamlTree {
     private Mapping convertMapping(MappingNode node, int depth) throws SyntaxException {
         List<Field> fields = new ArrayList<>();
         Map<String, Field> mergedFields = new LinkedHashMap<>();
+        Map<String, Integer> ranks = new HashMap<>();
         for (NodeTuple entry : node.getValue()) {
             if (!(entry.getKeyNode() instanceof ScalarNode key)) {
                 throw syntaxError(entry.getKeyNode(), "a field name cannot be a list or a mapping");
@@ -144,7 +151,9 @@ final class YamlTree {
             Node value = entry.getValueNode();
             if (key.getValue().equals("<<")) {
                 applyMergeKey(key, convertNode(value, depth + 1), mergedFields);
+                mergedFields.keySet().forEach(name -> ranks.putIfAbsent(name, ranks.size()));
             } else {
+                ranks.putIfAbsent(key.getValue(), ranks.size());
                 // The field defines the anchor only if its value comes after its key. For an alias, the value is the
                 // anchored node, which appears earlier in the text.
                 boolean isAnchored = value.getAnchor() != null
@@ -155,6 +164,9 @@ final class YamlTree {
         }
         fields.forEach(field -> mergedFields.remove(field.name())); // A mapping's own fields override merged ones.
         fields.addAll(mergedFields.values());
+        if (mergeOrder == MergeOrder.IN_PLACE) {
+            fields.sort(Comparator.comparing(field -> ranks.get(field.name())));
+        }
         return new Mapping(toPosition(node.getStartMark()), fields);
     }
 
