@@ -287,7 +287,7 @@ final class UsageErrorHandler
     private static String suggestQuotingValue(CommandSpec command, List<String> args, String helpHint) {
         int valueIndex = command.positionalParameters().size() - 1;
         int first = args.indexOf(command.name()) + 1;
-        boolean hasNoOptions = args.stream().noneMatch(each -> each.startsWith("-"));
+        boolean hasNoOptions = args.stream().skip(first).noneMatch(each -> each.startsWith("-"));
         if (valueIndex < 0
                 || !hasPositionalParameter(command, "VALUE")
                 || !hasNoOptions

@@ -6,8 +6,6 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.regex.Pattern;
 import kvctl.cli.SuggestedCommandValidator.Place;
 import kvctl.cli.core.syntax.ReplHints;
 import org.junit.jupiter.api.Tag;
@@ -19,37 +17,14 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("ci")
 final class HintsInSourcesTest {
-    /** Strings that look like a command but are never shown as one. */
-    private static final Set<String> NOT_HINTS = Set.of(
-            "kvctl cluster",
-            "kvctl cluster ",
-            "kvctl node add",
-            "kvctl put",
-            "kvctl restart",
-            "kvctl start",
-            "kvctl node logs for " + MessageTemplates.UNKNOWN + ":");
-
-    /** Matches examples and synopses. {@link HelpExamplesTest} checks the examples, which may use any shell syntax. */
-    private static final Pattern HELP_TEXT = Pattern.compile(" {4}\\S.*|.*\\[OPTIONS].*");
-
-    private static final Pattern REGEX = Pattern.compile(".*\\(\\?[<:!].*");
-
     @Test
     void everySuggestedCommandIsValid() throws IOException {
-        Map<String, String> templates =
-                MessageTemplates.extract(ProductionSources.filesMatching(Pattern.compile("kvctl |ommandPrefix")));
         List<String> problems = new ArrayList<>();
         int commands = 0;
-        for (Map.Entry<String, String> template : templates.entrySet()) {
+        for (Map.Entry<String, String> line : Suggestions.findLinesInSources().entrySet()) {
             List<String> found = new ArrayList<>();
-            for (String line : template.getKey().split("\n|%n", -1)) {
-                if (!NOT_HINTS.contains(line)
-                        && !HELP_TEXT.matcher(line).matches()
-                        && !REGEX.matcher(line).matches()) {
-                    commands += checkLine(fillIn(line), found);
-                }
-            }
-            found.forEach(problem -> problems.add(template.getValue() + ": " + problem));
+            commands += checkLine(line.getKey(), found);
+            found.forEach(problem -> problems.add(line.getValue() + ": " + problem));
         }
         assertThat(problems).isEmpty();
         assertThat(commands).isGreaterThan(250);
@@ -66,15 +41,5 @@ final class HintsInSourcesTest {
             }
         }
         return commands.size();
-    }
-
-    /** Replaces the parts of a template that are computed at run time with placeholders. */
-    private static String fillIn(String template) {
-        String unknown = MessageTemplates.UNKNOWN;
-        return template.replaceAll("%(\\d\\$)?[sd]|\\$\\$\\w+|(?<= )$", unknown)
-                // A value that is attached to the front of an option is itself a list of options.
-                .replaceAll("(?<= )" + unknown + "+(?=--?[a-z])", "")
-                .replaceAll("(?<=[a-z])" + unknown + "+", "")
-                .replaceAll(unknown + "+", SuggestedCommandValidator.ANY_TEXT);
     }
 }

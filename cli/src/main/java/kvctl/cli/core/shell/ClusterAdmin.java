@@ -142,12 +142,15 @@ public final class ClusterAdmin {
         return result;
     }
 
-    private static Response.Reconfigured callWithConflictAsUserError(Supplier<Response.Reconfigured> change) {
+    private Response.Reconfigured callWithConflictAsUserError(Supplier<Response.Reconfigured> change) {
         try {
             return change.get();
         } catch (KvException e) {
             if (e.code() == KvException.Code.CONFLICT) {
-                throw new UserException(ExitCode.CONFLICT, e.getMessage(), "kvctl query; kvctl migrations", e);
+                // The controller names its remedies in the message.
+                String message =
+                        shell.settings().outputFormat().isJson() ? e.getMessage() : shell.formatHint(e.getMessage());
+                throw new UserException(ExitCode.CONFLICT, message, "kvctl query; kvctl migrations", e);
             }
             throw e;
         }

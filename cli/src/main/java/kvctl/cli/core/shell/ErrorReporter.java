@@ -223,11 +223,11 @@ public final class ErrorReporter {
         String message = MessageWrapper.wrap(console, escapeForTerminal(error.getMessage()), where.length());
         console.printErr(where + console.colorizeForStderr(Color.RED, message));
         String hint = hintFor(error);
-        if (hint != null) {
-            // Wrap first, because the wrapper recognizes a command by the program name that the REPL omits.
-            String wrapped = MessageWrapper.wrap(console, escapeForTerminal(hint), HINT_LABEL.length());
+        // A lesson has provoked its error, and explains it itself.
+        if (hint != null && !shell.isConfinedToCluster()) {
+            String wrapped = shell.formatHint(escapeForTerminal(hint), HINT_LABEL.length());
             console.printErr(console.colorizeForStderr(Color.DIM, HINT_LABEL)
-                    + shell.formatHint(wrapped).replace("\n", "\n" + " ".repeat(HINT_LABEL.length())));
+                    + wrapped.replace("\n", "\n" + " ".repeat(HINT_LABEL.length())));
         }
     }
 

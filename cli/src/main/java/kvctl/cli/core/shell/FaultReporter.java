@@ -24,7 +24,7 @@ public record FaultReporter(Shell shell) {
     /** Prints a sentence in place of a table, or as a note if standard output is for a program. */
     public void print(String sentence) {
         if (shell.isTableOutput()) {
-            shell.console().println(shell.formatHint(MessageWrapper.wrap(shell.console(), sentence, 0)));
+            shell.console().println(shell.formatHint(sentence, 0));
         } else {
             shell.printInfo(sentence);
         }
@@ -63,6 +63,9 @@ public record FaultReporter(Shell shell) {
         } catch (KvException | UserException e) {
             print("No node responds.");
             return null;
+        }
+        if (shell.isConfinedToCluster()) {
+            return diagnosis; // A lesson knows its own faults, and removes them itself.
         }
         DiagnosisText text = shell.describe(diagnosis);
         if (diagnosis.isHealthy() || usesQuorums()) {

@@ -19,8 +19,6 @@ import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.InterruptPolicy;
-import kvctl.cli.core.syntax.ReplHints;
-import kvctl.cli.core.syntax.ShellHints;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 import kvctl.cluster.Cluster;
@@ -245,15 +243,25 @@ public final class Shell implements AutoCloseable {
 
     /** Returns the text wrapped and colored as {@link #printInfo} prints it. */
     public String formatInfo(String text) {
-        return console.colorizeForStderr(Color.DIM, formatHint(MessageWrapper.wrap(console, text, 0)));
+        return console.colorizeForStderr(Color.DIM, formatHint(text, 0));
     }
 
-    /** Returns the text with its suggested commands as the user would type them: in the REPL, without {@code kvctl}. */
+    /** Returns the text with its suggested commands as the user would type them. See {@link HintRenderer}. */
     public String formatHint(String text) {
-        if (isRepl) {
-            return ReplHints.omitProgramName(text);
-        }
-        return ShellHints.adapt(text);
+        HintRenderer renderer = hintRenderer();
+        return renderer.spell(renderer.addClusterOptions(text));
+    }
+
+    /** Acts like {@link #formatHint(String)}, and wraps the text for a caller that indents it by {@code indent} columns. */
+    public String formatHint(String text, int indent) {
+        HintRenderer renderer = hintRenderer();
+        // The wrapper recognizes a command by the program name, which the REPL omits.
+        return renderer.spell(MessageWrapper.wrap(console, renderer.addClusterOptions(text), indent));
+    }
+
+    private HintRenderer hintRenderer() {
+        return new HintRenderer(
+                settings, isRepl ? baseSettings : null, console.env().get("KVCTL_CLUSTER"));
     }
 
     /** Echoes a command to standard error before it runs. */

@@ -126,7 +126,7 @@ class ObservedStateTest {
 
     @Test
     void partitionOfTwoListsSaysHowToSeparateThem() {
-        assertThat(output("partition n1,n2 n4,n5")).contains("kvctl partition 'n1,n2 | n4,n5'");
+        assertThat(output("partition n1,n2 n4,n5")).contains("kvctl -c 127.0.0.1:7101 partition 'n1,n2 | n4,n5'");
         assertThat(kvctl.diagnose().sides()).containsExactly(List.of(1, 2, 4, 5), List.of(3));
         assertThat(output("partition n1 n2")).doesNotContain("one side");
     }
