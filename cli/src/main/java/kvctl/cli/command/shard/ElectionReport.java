@@ -114,9 +114,9 @@ final class ElectionReport {
             return " has not won " + election + ".";
         }
         if (replica.term() == term && replica.is(Role.CANDIDATE)) {
-            return " has a majority in " + election + ", and wins if they reach it in time.";
+            return " has a majority in " + election + ".\n  It wins if they reach it in time.";
         }
-        return " had a majority in " + election + ", but they did not reach it in time.";
+        return " had a majority in " + election + ".\n  They did not reach it in time.";
     }
 
     private void print(int candidateId) {

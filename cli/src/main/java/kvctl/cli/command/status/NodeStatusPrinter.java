@@ -95,10 +95,15 @@ final class NodeStatusPrinter {
                         replica -> replica.is(Role.LEADER) ? OLD_LEADER : DiagnosisText.roleWord(replica.role()),
                         LinkedHashMap::new,
                         Collectors.mapping(NodeStatus.Replica::group, Collectors.toList())));
-        if (groupsByRole.containsKey(OLD_LEADER) && groupsByRole.size() > 1) {
-            return OLD_LEADER + " of " + describeGroups(groupsByRole.get(OLD_LEADER));
+        if (groupsByRole.size() < 2) {
+            return groupsByRole.isEmpty() ? "in no group" : String.join("", groupsByRole.keySet());
         }
-        return groupsByRole.isEmpty() ? "in no group" : String.join(", ", groupsByRole.keySet());
+        // Only one role fits, and that of a follower is the least remarkable.
+        groupsByRole.remove(Role.FOLLOWER.word());
+        String role = groupsByRole.containsKey(OLD_LEADER)
+                ? OLD_LEADER
+                : groupsByRole.keySet().iterator().next();
+        return role + (role.equals(OLD_LEADER) ? " of " : " in ") + describeGroups(groupsByRole.get(role));
     }
 
     private static String describeGroups(List<String> groups) {

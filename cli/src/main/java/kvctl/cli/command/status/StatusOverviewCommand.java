@@ -72,13 +72,18 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** Watches the replicas for a moment if a fault makes a group's future unknown. */
+    /** Fetches the logs of a group without a leader, and watches the replicas for a moment if a fault makes its future unknown. */
     private Diagnosis observe(ClusterView view, Diagnosis diagnosis) {
+        boolean isUnknown =
+                diagnosis.groups().stream().anyMatch(group -> group.state() == GroupDiagnosis.State.UNKNOWN);
         if (diagnosis.faults().isEmpty()
-                || diagnosis.groups().stream().noneMatch(group -> group.state() == GroupDiagnosis.State.UNKNOWN)) {
+                || !isUnknown && diagnosis.groups().stream().allMatch(group -> group.leaderId() != 0)) {
             return diagnosis;
         }
         Diagnosis first = diagnosis.withPoll(fetchDiagnostics(view));
+        if (!isUnknown) {
+            return first;
+        }
         shell.sleep(OBSERVATION_MS);
         return first.withPoll(fetchDiagnostics(view));
     }

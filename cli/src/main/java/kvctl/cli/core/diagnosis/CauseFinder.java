@@ -11,6 +11,7 @@ import java.util.Objects;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import kvctl.cluster.SlowMotion;
 import kvctl.cluster.local.NodeRun;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.health.GroupDiagnosis.State;
@@ -27,6 +28,9 @@ import org.jspecify.annotations.Nullable;
 /** Lists the causes of a cluster's problems. Nodes and shards in the same situation share a {@link Cause}. */
 public final class CauseFinder {
     private static final String CHECK_NETWORK = "Check the network.";
+
+    /** In a slower motion, an election timeout takes longer than a class would wait. */
+    private static final int MAX_WATCHABLE_FACTOR = 20;
 
     private final Diagnosis diagnosis;
     private final DiagnosisText text;
@@ -55,6 +59,7 @@ public final class CauseFinder {
                 .toList();
         groupBy(affected, this::causeKey).values().forEach(nodes -> causes.add(ofNodes(nodes)));
         diagnosis.otherFaults().forEach(fault -> causes.add(ofFaults(List.of(fault))));
+        causes.addAll(ofDelayedElections());
         diagnosis.faults().stream()
                 .map(this::ofEndedPart)
                 .filter(Objects::nonNull)
@@ -104,6 +109,21 @@ public final class CauseFinder {
                 .flatMap(node -> ofBrokenLinks(node, nodeIds::contains).stream())
                 .findFirst()
                 .ifPresent(causes::add);
+        return causes;
+    }
+
+    /** Suggests a candidate for each group with keys whose election timers are slowed down. */
+    private List<Cause> ofDelayedElections() {
+        List<Cause> causes = new ArrayList<>();
+        boolean isSlow = SlowMotion.factor(diagnosis.faults()) > MAX_WATCHABLE_FACTOR;
+        for (GroupDiagnosis group : diagnosis.groups()) {
+            int candidateId = isSlow && !group.isController() ? diagnosis.findCandidate(group) : 0;
+            if (candidateId != 0) {
+                causes.add(Cause.of("Slow motion holds up the next election of " + group.name() + ".")
+                        .withHint(text.command("campaign " + group.name() + " "
+                                + diagnosis.map().nodeName(candidateId))));
+            }
+        }
         return causes;
     }
 

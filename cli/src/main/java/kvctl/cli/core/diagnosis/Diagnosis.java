@@ -10,6 +10,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import kvctl.cluster.SlowMotion;
@@ -358,6 +359,28 @@ public final class Diagnosis {
                 id, (unused, old) -> report.replicas().get(group.group().groupId())));
         Integer leaderId = Voice.leader(replicas);
         return leaderId == null ? 0 : leaderId;
+    }
+
+    /** Returns the connected member with the most up-to-date log, or 0 if no election is possible or no log was polled. */
+    int findCandidate(GroupDiagnosis group) {
+        if (group.leaderId() != 0 || !group.hasMajority() || group.needsRepair()) {
+            return 0;
+        }
+        Map<Integer, NodeSight.Replica> logs = new TreeMap<>();
+        for (int id : group.connected()) {
+            NodeSight poll = activityOf(id).latest();
+            logs.compute(
+                    id,
+                    (unused, old) ->
+                            poll == null ? null : poll.replica(group.group().groupId()));
+        }
+        Comparator<NodeSight.Replica> byRecency = Comparator.<NodeSight.Replica>comparingLong(
+                        log -> log.termAt(log.lastIndex()))
+                .thenComparingLong(NodeSight.Replica::lastIndex);
+        return logs.entrySet().stream()
+                .max(Map.Entry.comparingByValue(byRecency))
+                .map(Map.Entry::getKey)
+                .orElse(0);
     }
 
     /** Returns the groups whose majority a client at a node reaches neither directly nor through another node. */

@@ -28,6 +28,9 @@ final class BrokenCluster implements AutoCloseable {
     static final int MIN_NODES = 3;
     static final int MAX_NODES = 9;
 
+    /** One seed in this many stages a situation from a lecture instead of random faults. */
+    private static final int SEEDS_PER_LECTURE = 6;
+
     /** The situations that no type of the product lists. */
     enum Situation {
         KILLED_NODE,
@@ -48,7 +51,12 @@ final class BrokenCluster implements AutoCloseable {
         FAULT_AFTER_HAND_OVER,
         DISJOINT_GROUPS,
         OVERLAPPING_GROUPS,
-        MOVE_AFTER_FAULT
+        MOVE_AFTER_FAULT,
+        LEADER_LOST_IN_SLOW_MOTION,
+        OLD_LEADER,
+        SPLIT_VOTE,
+        CANDIDATE_WITH_OLD_LOG,
+        LONGEST_LOG_IS_OLD
     }
 
     /** The session that controls the processes, and that has broken the cluster. */
@@ -70,6 +78,9 @@ final class BrokenCluster implements AutoCloseable {
     @Nullable
     String prediction;
 
+    /** The output of {@code campaign}, or an empty string. */
+    String campaignReport = "";
+
     private final SplittableRandom random;
     private final List<String> nodes;
 
@@ -86,6 +97,61 @@ final class BrokenCluster implements AutoCloseable {
         kvctl = SimulatedShell.onTerminal(seed, count, home);
         transcript.append("seed ").append(seed).append(", ").append(nodes).append('\n');
         boolean hasMoreGroups = joinGroups();
+        if (seed % SEEDS_PER_LECTURE == 0) {
+            stageInSlowMotion();
+        } else {
+            breakAtRandom(hasMoreGroups);
+        }
+        kvctl.cluster().runFor(SETTLE_MS);
+        observer = random.nextInt(4) == 0 ? openRemoteSession() : kvctl;
+    }
+
+    /** Stops the timers, and then decides on the elections of g1, whose members are the first three nodes. */
+    private void stageInSlowMotion() {
+        Situation situation = pickOne(List.of(
+                Situation.LEADER_LOST_IN_SLOW_MOTION,
+                Situation.OLD_LEADER,
+                Situation.SPLIT_VOTE,
+                Situation.CANDIDATE_WITH_OLD_LOG,
+                Situation.LONGEST_LOG_IS_OLD));
+        ingredients.addAll(List.of(situation, Situation.SLOW_MOTION));
+        run("transfer g1 n1").assertSuccess();
+        run("slow 1000").assertSuccess();
+        String put =
+                "put " + ShardProbe.keyIn(findShardOfG1(), kvctl.cluster().map().shardGroups().length, "k") + " 1";
+        if (situation == Situation.LONGEST_LOG_IS_OLD) {
+            List.of("isolate n1", put, put, "campaign g1 n2", "kill n2", "heal n1", "campaign g1 n1")
+                    .forEach(this::run);
+            return;
+        }
+        if (random.nextBoolean()) {
+            ingredients.add(Fault.Delay.class);
+            run("delay " + pickOne(List.of("all", "n2-n3", "n1")) + " " + pickOne(List.of("20ms", "1s")))
+                    .assertSuccess();
+        }
+        if (situation == Situation.CANDIDATE_WITH_OLD_LOG) {
+            run("cut n1-n2").assertSuccess();
+            run(put + " --timeout 10s");
+        }
+        run((situation == Situation.OLD_LEADER ? "isolate" : pickOne(List.of("kill", "isolate", "pause"))) + " n1")
+                .assertSuccess();
+        if (situation != Situation.LEADER_LOST_IN_SLOW_MOTION) {
+            campaignReport = run(situation == Situation.SPLIT_VOTE ? "campaign g1 n2 n3" : "campaign g1 n2")
+                    .assertSuccess()
+                    .out();
+        }
+    }
+
+    private int findShardOfG1() {
+        int[] owners = kvctl.cluster().map().shardGroups();
+        return IntStream.range(0, owners.length)
+                .filter(shard -> owners[shard] == 1)
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private void breakAtRandom(boolean hasMoreGroups) {
+        int count = nodes.size();
         int move = random.nextInt(8);
         if (hasMoreGroups && move < 3) {
             MigrationPhase phase = pickOne(List.of(MigrationPhase.values()));
@@ -110,8 +176,6 @@ final class BrokenCluster implements AutoCloseable {
             prediction = null;
             moveShard();
         }
-        kvctl.cluster().runFor(SETTLE_MS);
-        observer = random.nextInt(4) == 0 ? openRemoteSession() : kvctl;
     }
 
     private boolean joinGroups() {

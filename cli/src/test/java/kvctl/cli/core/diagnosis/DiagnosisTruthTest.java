@@ -48,6 +48,11 @@ class DiagnosisTruthTest {
     private static final Pattern REMEDY = Pattern.compile("'" + COMMAND + "([^']+)'(?=[^.]* (restores|lets) the)");
     private static final Pattern UNDO = Pattern.compile("(?:undo|hint): " + COMMAND + "(.+)");
 
+    private static final Pattern ELECTION_RESULT =
+            Pattern.compile("(n\\d) (has won|has not won|has a majority in) term (\\d+)");
+    private static final Pattern SUGGESTED_CAMPAIGN = Pattern.compile("hint: " + COMMAND + "(campaign (\\w+) \\w+)");
+    private static final Pattern NAMED_CAUSES = Pattern.compile("Requests[^.]* wait or fail because of ('.*?')\\.");
+
     /** The conditions that need a slow start, or the handshake between real nodes. {@code NodeConditionsIT} has them. */
     private static final EnumSet<NodeCondition> CONDITIONS_OF_REAL_PROCESSES =
             EnumSet.of(NodeCondition.STARTING, NodeCondition.NEW, NodeCondition.WIPED, NodeCondition.FOREIGN);
@@ -128,6 +133,7 @@ class DiagnosisTruthTest {
     private void checkCluster() throws IOException {
         Diagnosis diagnosis = cluster.observer.diagnose();
         checkNodes(diagnosis);
+        checkCampaignReport();
         if (cluster.isSteady()) {
             TerminalViews.checkAgreement(cluster, diagnosis);
         }
@@ -157,6 +163,7 @@ class DiagnosisTruthTest {
         checkCausesAreMentioned(diagnosis, map, views);
         checkColocatedClient();
         promises.checkTolerance(views.get("status"));
+        checkSlowMotionAdvice(views.get("status").replaceAll("\\s+", " "), diagnosis);
         if (!probe.failedPuts().isEmpty()) {
             checkHintRepairs(cluster.pickOne(probe.failedPuts()));
         }
@@ -166,6 +173,53 @@ class DiagnosisTruthTest {
                     .as("exit code of get %s", key)
                     .isEqualTo(3);
         }
+    }
+
+    /** Checks the reported results against the leader that g1 has once all votes have arrived. */
+    private void checkCampaignReport() {
+        for (MatchResult result :
+                ELECTION_RESULT.matcher(cluster.campaignReport).results().toList()) {
+            NodeStatus status = cluster.kvctl
+                    .cluster()
+                    .look(List.of(result.group(1)), 1_000)
+                    .answers()
+                    .get(result.group(1));
+            boolean leads = status.replicas().stream()
+                    .anyMatch(replica -> replica.groupId() == 1
+                            && replica.is(Role.LEADER)
+                            && replica.term() == Long.parseLong(result.group(3)));
+            assertThat(leads).as(result.group()).isEqualTo(!result.group(2).equals("has not won"));
+        }
+    }
+
+    /** Follows a suggested campaign, or removes the faults that are blamed for a missing leader. Either must produce one. */
+    private void checkSlowMotionAdvice(String status, Diagnosis diagnosis) {
+        List<MatchResult> campaigns =
+                SUGGESTED_CAMPAIGN.matcher(status).results().toList();
+        boolean isStaged = cluster.transcript.indexOf("> slow 1000") >= 0;
+        if (!isStaged || !cluster.hidden.isEmpty() || diagnosis.group(1).leaderId() != 0) {
+            return;
+        }
+        assertThat(campaigns)
+                .as("suggested campaigns")
+                .anyMatch(campaign -> campaign.group(2).equals("g1"));
+        String causes = NAMED_CAUSES
+                .matcher(status)
+                .results()
+                .map(match -> match.group(1))
+                .findFirst()
+                .orElse("");
+        if (causes.isEmpty() || cluster.random().nextBoolean()) {
+            campaigns.forEach(campaign -> typeHint(campaign.group(1)));
+        } else {
+            diagnosis.faults().stream()
+                    .filter(fault -> causes.contains(DiagnosisText.faultName(fault)))
+                    .forEach(fault -> typeHint(Diagnosis.healCommand(fault)));
+        }
+        cluster.kvctl.cluster().runFor(BrokenCluster.SETTLE_MS);
+        assertThat(cluster.kvctl.diagnose().group(1).leaderId())
+                .as("the leader of g1 after the advice")
+                .isNotZero();
     }
 
     /** Checks that {@code status} promises a client at a node exactly what that client gets. */
