@@ -8,6 +8,7 @@ import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandSynonyms;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.ui.lesson.Lesson;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -46,7 +47,7 @@ final class HelpCommand implements Callable<Integer> {
     @Parameters(
             paramLabel = "COMMAND",
             arity = "0..*",
-            description = "A command, a topic, exit-codes, prompt, or a term such as shard or leader.")
+            description = "A command, a topic, a lesson, exit-codes, prompt, or a term such as shard or leader.")
     private @Nullable List<String> topics;
 
     @Option(names = "--all", description = "List all commands with their summaries, and the global options.")
@@ -88,7 +89,9 @@ final class HelpCommand implements Callable<Integer> {
         for (String name : synonym == null ? names : List.of(synonym.name().split(" "))) {
             CommandLine next = command.subcommands()
                     .getOrDefault(name, command.subcommands().get(name.toLowerCase(Locale.ROOT)));
-            if (next == null) {
+            if (next == null && printLesson(topic)) {
+                return 0;
+            } else if (next == null) {
                 String suggestion =
                         TypoSuggestions.suggestCommand(shell, command, name, CommandSynonyms.findAdvice(names));
                 String found = new HelpSearch(commands).suggestCommands(names, name, !suggestion.isEmpty());
@@ -98,5 +101,19 @@ final class HelpCommand implements Callable<Integer> {
             command = next.getCommandSpec();
         }
         return all ? HelpPrinter.showAllCommands(shell, command) : HelpPrinter.showCommandHelp(shell, command);
+    }
+
+    /** Prints what a lesson teaches, or returns false if there is none with this name. */
+    private boolean printLesson(String name) {
+        for (Lesson lesson : Lesson.loadStandardLessons()) {
+            if (lesson.name().equalsIgnoreCase(name)) {
+                String text = "The lesson '" + lesson.name() + "': " + lesson.title() + ". "
+                        + lesson.takeaway().replace('\n', ' ');
+                shell.console().println(HelpPrinter.wrapForTerminal(shell, text.replace("?.", "?"), 2));
+                shell.console().println(shell.formatHint("To start it: kvctl lesson " + lesson.name()));
+                return true;
+            }
+        }
+        return false;
     }
 }

@@ -62,6 +62,12 @@ final class HelpTest {
     }
 
     @Test
+    void helpFindsALesson() {
+        assertThat(kv.run("help", "split-vote")).isZero();
+        assertThat(kv.out()).contains("A split vote", "kvctl lesson split-vote");
+    }
+
+    @Test
     void topicsKeepTheirEarlierNames() {
         Map.of("judge", "testing", "care", "operations", "look", "monitoring", "nodes", "sharding", "learn", "learning")
                 .forEach((earlier, name) -> {

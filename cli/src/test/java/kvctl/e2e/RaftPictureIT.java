@@ -178,6 +178,24 @@ final class RaftPictureIT {
                 .isEmpty();
     }
 
+    /** In this state, the header has its longest status and all its buttons. */
+    @Test
+    void pageFitsTheScreenInSlowMotionWithAFault() {
+        page.navigateViaBlankPage(PAGE_URL + "#seed=7");
+        page.awaitExpressionValue("document.getElementById('state')?.textContent.includes('available')", "true");
+        for (String command : List.of("slow 1000", "isolate n1", "campaign g1 n2")) {
+            page.evaluate("(document.getElementById('line').value = '" + command
+                    + "', document.getElementById('shell').requestSubmit())");
+            page.awaitExpressionValue("document.getElementById('ran').textContent.endsWith('" + command + "')", "true");
+        }
+        page.awaitExpressionValue("document.getElementById('state').textContent.includes('1 more failure')", "true");
+        assertThat(
+                        page.evaluate(
+                                "[document.documentElement, document.getElementById('state')]"
+                                        + ".every(each => each.scrollWidth <= each.clientWidth && each.scrollHeight <= each.clientHeight)"))
+                .isEqualTo("true");
+    }
+
     private void begin(String cluster, String name) {
         lessonName = name;
         page.navigateViaBlankPage(PAGE_URL + "#" + cluster + "seed=7&lesson=" + name);

@@ -28,6 +28,8 @@ final class SampleWritesIT {
                 .map(rate => rate === 0 ? '_' : rate > 5 ? '^' : '').join('').replace(/(.)\\1+/g, '$1');
             })(document.querySelector('#overview svg'))""";
 
+    private static final String CHART_HEIGHT = "document.querySelector('#overview svg').clientHeight";
+
     @TempDir
     Path temp;
 
@@ -43,8 +45,10 @@ final class SampleWritesIT {
                     .until(() -> Files.readAllLines(ui.out()), lines -> lines.size() == 2);
             page.navigate(urls.get(0));
             page.awaitExpressionValue(IS_ON, "false");
-            page.awaitExpressionValue(CHART_SHAPE, "_");
+            page.awaitExpressionValue("!!document.querySelector('#overview .leader')", "true");
+            page.awaitExpressionValue(CHART_HEIGHT + " > 0", "false");
             switchOn(page);
+            page.awaitExpressionValue(CHART_HEIGHT + " > 0", "true");
             assertThat(page.evaluate("document.getElementById('ran').textContent"))
                     .isEqualTo("kvctl bench --rate 50 --mix 0/100");
             page.awaitAccessible();

@@ -20,6 +20,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 import kvctl.protocol.SlowNode;
 import kvctl.raft.Entry;
+import kvctl.raft.Members;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
 import kvctl.storage.common.DiskUsage;
@@ -150,7 +151,8 @@ final class NodeStatusReporter {
             for (Entry entry : raft.logTail(groupId, count)) {
                 String text = switch (entry.kind()) {
                     case NOOP -> "no-op";
-                    case MEMBERS -> "members";
+                    case MEMBERS ->
+                        LogCommandFormatter.summarize(Members.fromBytes(entry.command()), leaders::nodeName);
                     case COMMAND ->
                         groupId == ShardMap.CONTROLLER ? "map" : LogCommandFormatter.summarize(entry.command());
                 };

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import kvctl.node.health.GroupEventFormatter;
 import kvctl.protocol.Limits;
 import kvctl.protocol.NodeSight;
 import kvctl.raft.Message;
@@ -96,7 +97,13 @@ public final class NodeEventLog implements Outbox, RaftObserver {
         String refusal = term + text;
         if (request instanceof Message.RequestVote
                 || !refusal.equals(contextOf(groupId).refusedPreVotes.put(candidateId, refusal))) {
-            add("refuses", groupId, term, candidateId, 0, text);
+            add(
+                    "refuses",
+                    groupId,
+                    term,
+                    candidateId,
+                    request instanceof Message.PreVote ? GroupEventFormatter.PRE_VOTE : 0,
+                    text);
         }
     }
 

@@ -531,17 +531,20 @@ public final class Repl {
 
     /**
      * Polls the cluster after a command that changes it, so that the next prompt is up to date. Discards the notices
-     * about shard migrations that the command has already reported.
+     * about shard migrations that the command has already reported, and those about the faults of a lesson.
      */
     private void refreshStatusAfter(Tokenizer.TokenizedLine line) {
         CommandTable.CommandInfo command =
                 SessionRecorder.lookUpCommandInfo(CommandLineExecutor.stripPastedPrompt(line.args()));
-        if (command == null || !command.effect().needsTimeToSettle()) {
+        boolean isLesson = command != null && command.name().equals("lesson");
+        if (command == null || !command.effect().needsTimeToSettle() && !isLesson) {
             return;
         }
         poller.refresh(REFRESH_TIMEOUT_MS);
-        if (command.effect() == CommandTable.ClusterEffect.MOVES) {
-            synchronized (pendingNotices) {
+        synchronized (pendingNotices) {
+            if (isLesson) {
+                pendingNotices.clear();
+            } else if (command.effect() == CommandTable.ClusterEffect.MOVES) {
                 pendingNotices.removeIf(notice -> notice.contains("] " + ReplClusterPoller.MIGRATION_NOTICE_PREFIX));
             }
         }

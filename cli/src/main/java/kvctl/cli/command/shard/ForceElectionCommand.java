@@ -58,8 +58,12 @@ public final class ForceElectionCommand implements Callable<Integer> {
                 throw UserException.usage(node + " has no replica of " + groupName + ".", "kvctl status");
             }
         }
-        ElectionReport report =
-                shell.isTableOutput() && !shell.settings().isQuiet() ? new ElectionReport(shell, group) : null;
+        // A lesson runs its commands quietly, but the votes are what its students came to see.
+        boolean isShownInLesson =
+                shell.isConfinedToCluster() && !shell.errorReporter().isMuted();
+        boolean showsVotes =
+                shell.isTableOutput() && (isShownInLesson || !shell.settings().isQuiet());
+        ElectionReport report = showsVotes ? new ElectionReport(shell, group) : null;
         NodePollResult.queryNodes(
                 shell.connection(),
                 nodes.stream().map(resolver::nodeId).toList(),

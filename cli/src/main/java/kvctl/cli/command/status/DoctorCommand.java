@@ -16,6 +16,7 @@ import kvctl.cli.command.topology.UnappliedChanges;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.ClusterConnection;
@@ -60,11 +61,6 @@ public final class DoctorCommand implements Callable<Integer> {
     private static final int LEVEL_WIDTH = 9;
     private static final int CHECK_WIDTH = 14;
     private static final int MIN_TEXT_WIDTH = 30;
-
-    /** A terminal of 24 lines also shows the command and the next prompt. */
-    private static final int MAX_REPORT_LINES = 22;
-
-    private static final List<String> MAIN_CHECKS = List.of("nodes", "groups", "domains", "placement");
 
     private final Shell shell;
 
@@ -221,27 +217,24 @@ public final class DoctorCommand implements Callable<Integer> {
         }
     }
 
-    /**
-     * Prints the problems, then the warnings, then the passed checks. If that would scroll the first lines out of a
-     * small terminal, most passed checks are only named.
-     */
+    /** Prints the problems, then the warnings, then the passed checks, which a terminal only names. */
     private void printReport(List<DoctorFinding> findings) {
         List<DoctorFinding> shown = new ArrayList<>(findings);
         shown.sort(Comparator.comparing(DoctorFinding::level).reversed());
-        List<DoctorFinding> minor = shown.stream()
-                .filter(each -> each.level() == DoctorFinding.Level.OK && !MAIN_CHECKS.contains(each.check()))
+        List<DoctorFinding> passed = shown.stream()
+                .filter(each -> each.level() == DoctorFinding.Level.OK)
                 .toList();
-        int lineCount =
-                shown.stream().mapToInt(each -> formatFinding(each).size()).sum();
-        if (shell.console().isStdoutTty() && lineCount > MAX_REPORT_LINES && minor.size() > 1) {
-            shown.removeAll(minor);
-            String names =
-                    String.join(", ", minor.stream().map(DoctorFinding::check).toList());
-            String details = "For details, run '" + shell.settings().commandPrefix() + " doctor -o tsv'.";
-            boolean isPartial = findings.stream()
-                    .anyMatch(each -> each.check().equals("nodes") && each.level() != DoctorFinding.Level.OK);
-            String scope = isPartial ? ", on the nodes that responded." : ".";
-            shown.add(new DoctorFinding(DoctorFinding.Level.OK, "other checks", null, names + scope, details));
+        if (shell.console().isStdoutTty() && passed.size() > 1) {
+            shown.removeAll(passed);
+            String names = String.join(
+                    ", ", passed.stream().map(DoctorFinding::check).distinct().toList());
+            boolean isPartial = shown.stream().anyMatch(each -> each.check().equals("nodes"));
+            shown.add(new DoctorFinding(
+                    DoctorFinding.Level.OK,
+                    shown.isEmpty() ? "all checks" : "other checks",
+                    null,
+                    names + (isPartial ? ", on the nodes that responded." : "."),
+                    "For details, run '" + shell.settings().commandPrefix() + " doctor -o tsv'."));
         }
         shown.forEach(each -> formatFinding(each).forEach(shell.console()::println));
     }
@@ -267,7 +260,7 @@ public final class DoctorCommand implements Callable<Integer> {
             escapeAndWrap(
                             shell.isRepl()
                                     ? finding.advice().replace(shell.settings().commandPrefix() + " ", "")
-                                    : finding.advice())
+                                    : shell.formatHint(finding.advice()))
                     .forEach(line -> lines.add(indent + console.colorize(Color.CYAN, line)));
         }
         return lines;
@@ -285,7 +278,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 // Do not wrap suggested shell commands, so that users can copy them.
                 .flatMap(line -> textWidth < MIN_TEXT_WIDTH || line.matches("(kvctl|chmod|sudo|undo:|hint:) .*")
                         ? Stream.of(line)
-                        : TextWidth.wrap(line, textWidth).stream())
+                        : MessageWrapper.wrapLine(line, textWidth).lines())
                 .toList();
     }
 }

@@ -36,12 +36,18 @@ public final class ClusterPoller implements AutoCloseable {
     private static final int REDISCOVERY_TICKS = 20;
     private static final int MAX_RECENT_EVENTS = 600;
 
+    /** A shorter silence is no event, because any process on a busy machine stalls now and then. */
+    private static final long MIN_REPORTED_SILENCE_MS = 2_000;
+
     private final Supplier<Target> targetResolver;
     private final PollingLoop loop = PollingLoop.atFixedRate("kvctl-live", POLL_INTERVAL_MS, this::pollIfSubscribed);
     private final PollingConnection connection = new PollingConnection(POLL_INTERVAL_MS * FAULT_REFRESH_TICKS);
     private final WebUiBroadcaster viewers = new WebUiBroadcaster();
     private final Map<Integer, NodePoller> nodes = new ConcurrentHashMap<>();
     private final Map<Integer, NodeState> states = new ConcurrentHashMap<>();
+
+    /** The state of each node as far as the events have reported it. */
+    private final Map<Integer, NodeState> reportedStates = new HashMap<>();
 
     /** The nodes that have been seen in any state other than silent. */
     private final Set<Integer> seenNodeIds = new HashSet<>();
@@ -87,6 +93,7 @@ public final class ClusterPoller implements AutoCloseable {
             // Discard the nodes' cached responses, which would be stale by the time the next subscriber arrives.
             nodes.clear();
             states.clear();
+            reportedStates.clear();
             seenNodeIds.clear();
             recentEvents.clear();
             trafficMonitor = null;
@@ -206,7 +213,11 @@ public final class ClusterPoller implements AutoCloseable {
             return; // The first poll of this node is still in flight.
         }
         NodeState state = determineNodeState(member, node);
-        NodeState previous = states.put(member.nodeId(), state);
+        states.put(member.nodeId(), state);
+        if (state == NodeState.SILENT && node.silentMs() < MIN_REPORTED_SILENCE_MS) {
+            return;
+        }
+        NodeState previous = reportedStates.put(member.nodeId(), state);
         // The first response may be late only because this process is still starting.
         boolean isFirstResponse = state != NodeState.SILENT
                 && seenNodeIds.add(member.nodeId())
@@ -214,7 +225,8 @@ public final class ClusterPoller implements AutoCloseable {
         if (previous != null && previous != state && !isFirstResponse) {
             // Use the time of the command (such as kill) that changed the node's state, so that the event sorts before
             // its effects.
-            long atMs = stateChangeTimeMs(member, state).orElseGet(System::currentTimeMillis);
+            long atMs = stateChangeTimeMs(member, state)
+                    .orElse(System.currentTimeMillis() - (state == NodeState.SILENT ? node.silentMs() : 0));
             NodeSight.Event event = new NodeSight.Event(0, atMs, "state", 0, 0, 0, 0, state.text());
             pendingEvents.add(new NodeEvent(member.nodeId(), event));
         }

@@ -76,6 +76,12 @@ final class LessonAssertion {
                             match.group(1),
                             replica -> state.logs.lastCommittedIndex(replica)
                                     == replica.lastIndex() - Long.parseLong(match.group(2)))),
+            Map.entry(
+                    "(\\S+) is a voter",
+                    (state, match) -> state.isListedAs(match.group(1), "members: ([^,]*)(, learner .*)?")),
+            Map.entry(
+                    "(\\S+) is a learner",
+                    (state, match) -> state.isListedAs(match.group(1), "members: .*, learner (.*)")),
             Map.entry("(\\S+) needs a snapshot", (state, match) -> state.needsInstallSnapshot(match.group(1))),
             Map.entry(
                     "(\\S+) began its term with a no-op",
@@ -209,6 +215,20 @@ final class LessonAssertion {
                 && replica.stretches().stream()
                         .anyMatch(range -> range.term() == replica.term()
                                 && "no-op".equals(texts.textAt(replica, range.firstIndex())));
+    }
+
+    /** Returns whether the leader's last membership entry matches a pattern whose first group contains the node. */
+    private boolean isListedAs(String node, String pattern) {
+        Replica leader = logs.leader();
+        return leader != null
+                && LongStream.range(0, INSPECTED_ENTRY_COUNT)
+                        .mapToObj(back -> texts.textAt(leader, leader.lastIndex() - back))
+                        .filter(text -> text != null
+                                && LogCommandFormatter.toStableSummary(text).equals("members"))
+                        .limit(1)
+                        .map(Pattern.compile(pattern)::matcher)
+                        .anyMatch(match -> match.matches()
+                                && List.of(match.group(1).split(" ")).contains(node));
     }
 
     private boolean needsInstallSnapshot(String node) {

@@ -106,6 +106,8 @@ public final class ShellLessonCluster implements LessonCluster {
         shell.setScriptPosition(
                 null); // Do not attribute the errors of a lesson's commands to a line of the calling script.
         shell.setConfinedToCluster(true);
+        int width = console.width();
+        console.setTerminalSize(Math.max(0, width - TerminalLessonView.OUTPUT_INDENT.length()), console.height());
         try {
             List<String> args = new ArrayList<>(List.of("-q"));
             args.addAll(command.toArguments());
@@ -124,6 +126,7 @@ public final class ShellLessonCluster implements LessonCluster {
                     shell.errorReporter().takeLastError(),
                     result == null ? null : new Responder(result.nodeId(), result.groupId()));
         } finally {
+            console.setTerminalSize(width, console.height());
             shell.setConfinedToCluster(false);
             shell.setScriptPosition(line);
             console.restoreOutput(previousTarget);

@@ -5,11 +5,13 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
 import kvctl.cli.ui.lesson.LessonCluster.CommandRunMode;
 import kvctl.cluster.SlowMotion;
+import kvctl.protocol.NodeSight;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +38,10 @@ final class StepExecutor {
     private final LessonView view;
     private final BooleanSupplier isStopped;
     private final Map<String, String> versionsByVariable = new LinkedHashMap<>();
+
+    /** The last index that the group's log had before the lesson. */
+    private final long lastEarlierIndex;
+
     private @Nullable RingFigure ring;
     private int requestCount;
 
@@ -52,6 +58,21 @@ final class StepExecutor {
         this.variables = variables;
         this.view = view;
         this.isStopped = isStopped;
+        this.lastEarlierIndex = cluster.captureState().replicas(variables.groupId()).values().stream()
+                .mapToLong(NodeSight.Replica::lastIndex)
+                .max()
+                .orElse(0);
+    }
+
+    /** Removes the contents of the entries that precede the lesson from the output of {@code log}. */
+    private String withoutEarlierEntries(String command, String output) {
+        if (!command.startsWith("log " + variables.get("group"))) {
+            return output;
+        }
+        return output.lines()
+                .filter(line -> !line.matches("entry \\d+: .*")
+                        || Long.parseLong(line.substring("entry ".length(), line.indexOf(':'))) > lastEarlierIndex)
+                .collect(Collectors.joining("\n"));
     }
 
     /**
@@ -91,7 +112,7 @@ final class StepExecutor {
         CommandResult result = cluster.runCommand(log.command(), CommandRunMode.QUIET);
         if (result.exitCode() == 0) {
             view.showCommand(log.displayText());
-            view.showCommandResult(result.output(), null);
+            view.showCommandResult(withoutEarlierEntries(log.displayText(), result.output()), null);
         }
     }
 
@@ -231,7 +252,7 @@ final class StepExecutor {
         String fields =
                 line.savedFields() == null || result.exitCode() != 0 ? null : saveFields(line.savedFields(), result);
         if (isShown && fields == null) {
-            view.showCommandResult(result.output(), result.errorSummary());
+            view.showCommandResult(withoutEarlierEntries(text, result.output()), result.errorSummary());
         } else if (isShown) {
             view.showResultFields(fields + (line.isOtherClient() ? ", attempts " + attempts : ""));
         }

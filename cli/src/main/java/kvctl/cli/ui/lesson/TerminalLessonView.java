@@ -15,6 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Presents a lesson as text in a terminal, and reads guesses from the keyboard or from a pipe. */
 final class TerminalLessonView implements LessonView {
+    static final String OUTPUT_INDENT = "  ";
+
     private static final long INPUT_POLL_INTERVAL_MS = 30;
     private static final String NEXT_STEP_PROMPT = "Enter: next · b: repeat · a: start over · q: quit";
 
@@ -126,7 +128,7 @@ final class TerminalLessonView implements LessonView {
     /** Prints only the command's output, because the command has already reported its own error. */
     @Override
     public void showCommandResult(String output, @Nullable String error) {
-        output.lines().forEach(each -> printAndSaveForRepeat("  " + each));
+        output.lines().forEach(each -> printAndSaveForRepeat(OUTPUT_INDENT + each));
     }
 
     @Override

@@ -5,7 +5,9 @@ import java.time.LocalDate;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -15,6 +17,7 @@ import kvctl.cli.core.monitor.FaultEventDeduplicator;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
+import kvctl.node.health.GroupEventFormatter;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
@@ -37,6 +40,9 @@ final class TimelineRenderer {
     /** Equal events of several groups within this time happened at the same moment. */
     private static final long MAX_MERGED_MS = 20;
 
+    /** Refusals within this time answer the same request. */
+    private static final long MAX_REFUSAL_SPREAD_MS = 500;
+
     private final Console console;
     private final ShardMap map;
     private final List<ShardMap.Group> groups;
@@ -45,6 +51,9 @@ final class TimelineRenderer {
     private final boolean hasColumns;
 
     private final FaultEventDeduplicator faults = new FaultEventDeduplicator();
+
+    /** The time of the last request for pre-votes that has been shown, by candidate and group. */
+    private final Map<List<Integer>, Long> preVoteTimesMs = new HashMap<>();
 
     private LocalDate day = LocalDate.now();
     private boolean hasStarted;
@@ -85,14 +94,37 @@ final class TimelineRenderer {
             if (EventFormatter.isFaultEvent(each.event()) && !faults.isFirstReport(each)) {
                 continue;
             }
-            Entry equal = findEqualEntry(entries, each);
-            if (equal == null) {
-                entries.add(new Entry(each, new TreeSet<>(Set.of(each.event().groupId()))));
-            } else {
-                equal.groupIds.add(each.event().groupId());
+            NodeEvent request = findUnshownRequest(each.event());
+            if (request != null) {
+                add(entries, request);
             }
+            add(entries, each);
         }
         return entries;
+    }
+
+    /** Returns the request for pre-votes that a refusal proves. The candidate records none, because most lead to an election. */
+    private @Nullable NodeEvent findUnshownRequest(Event event) {
+        if (!event.kind().equals("refuses") || event.value() != GroupEventFormatter.PRE_VOTE) {
+            return null;
+        }
+        List<Integer> candidacy = List.of(event.peerId(), event.groupId());
+        if (event.atMs() - preVoteTimesMs.getOrDefault(candidacy, 0L) <= MAX_REFUSAL_SPREAD_MS) {
+            return null;
+        }
+        preVoteTimesMs.put(candidacy, event.atMs());
+        return new NodeEvent(
+                event.peerId(),
+                new Event(0, event.atMs(), "asks", event.groupId(), 0, 0, 0, "whether it could win an election"));
+    }
+
+    private void add(List<Entry> entries, NodeEvent next) {
+        Entry equal = findEqualEntry(entries, next);
+        if (equal == null) {
+            entries.add(new Entry(next, new TreeSet<>(Set.of(next.event().groupId()))));
+        } else {
+            equal.groupIds.add(next.event().groupId());
+        }
     }
 
     private @Nullable Entry findEqualEntry(List<Entry> entries, NodeEvent next) {

@@ -426,11 +426,23 @@ public final class CheckCommand implements Callable<Integer> {
                     verdict.key(),
                     reasonBelowTable ? null : reason);
         }
+        if (shell.isTableOutput()) {
+            shell.printInfo("Checked: " + describeGuarantee(verdict, txnFinding != null) + ".");
+        }
         if (reasonBelowTable) {
             shell.console().println(Bytes.toPrintable(Bytes.fromText(reason), false));
         }
         List<?> evidence = txnFinding == null ? verdict.window() : txnFinding.seen();
         evidence.forEach(operation -> shell.printInfo("  " + span.reformatTimestampSuffix(operation.toString())));
+    }
+
+    private static String describeGuarantee(Verdict verdict, boolean hasTransactions) {
+        if (hasTransactions) {
+            return "linearizability of the transactions on each hash tag";
+        }
+        return verdict.stale()
+                ? "the guarantees of stale reads, which are weaker than linearizability"
+                : "linearizability of each key";
     }
 
     /** Implements {@code check run}, which runs the workload until the time is up or the user presses Ctrl-C. */

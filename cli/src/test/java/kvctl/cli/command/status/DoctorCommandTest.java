@@ -305,7 +305,7 @@ final class DoctorCommandTest {
     }
 
     @Test
-    void longReportOnlyNamesPassedChecksToFitSmallTerminal() {
+    void terminalOnlyNamesThePassedChecks() {
         permissionProblems = List.of(
                 new FileFlaw(false, "/var/lib/kvctl/a", "root", "kvctl"),
                 new FileFlaw(false, "/var/lib/kvctl/b", "root", "kvctl"));
@@ -313,7 +313,7 @@ final class DoctorCommandTest {
         terminal.simulateTerminal();
         assertThat(renderFindings(terminal, OutputFormat.AUTO).lines())
                 .hasSizeLessThanOrEqualTo(22)
-                .anyMatch(line -> line.startsWith("ok       other checks  links, disk,"));
+                .anyMatch(line -> line.startsWith("ok       other checks  nodes, groups, domains, links, disk,"));
     }
 
     @Test

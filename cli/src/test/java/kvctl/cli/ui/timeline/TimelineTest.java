@@ -18,6 +18,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
+import kvctl.node.health.GroupEventFormatter;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.ShardMap;
@@ -57,6 +58,16 @@ class TimelineTest {
         events.sort(EventFormatter.CHRONOLOGICAL_ORDER);
         TimelineRenderer renderer = new TimelineRenderer(kv.console(), MAP, MAP.groups());
         return String.join("\n", renderer.render(renderer.merge(events)));
+    }
+
+    @Test
+    void refusedPreVotesFollowTheRequestThatTheyAnswer() {
+        addEvent(1, 0, "refuses", 3, GroupEventFormatter.PRE_VOTE, "it has a live leader");
+        addEvent(2, 1, "refuses", 3, GroupEventFormatter.PRE_VOTE, "it has a live leader");
+        assertThat(renderTimeline(60)).isEqualTo("""
+                12:00:00.000  n3  asks whether it could win an election
+                12:00:00.000  n1  refuses to vote for n3: it has a live leader
+                12:00:00.001  n2  refuses to vote for n3: it has a live leader""");
     }
 
     @Test

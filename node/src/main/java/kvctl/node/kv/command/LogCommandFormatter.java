@@ -1,10 +1,13 @@
 package kvctl.node.kv.command;
 
 import java.util.Arrays;
+import java.util.List;
+import java.util.function.IntFunction;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import kvctl.protocol.Request;
 import kvctl.protocol.Txn;
+import kvctl.raft.Members;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
 
@@ -25,6 +28,9 @@ public final class LogCommandFormatter {
 
     /** Matches {@code if KEY vN} at the end of a transaction's summary, but not the {@code if vN} of a CAS. */
     private static final Pattern VERSION_CONDITION = Pattern.compile("( if .+)(?<! if) v\\d+$");
+
+    /** Matches the summary of a membership entry. The summary of a write has an equals sign, or begins with a verb. */
+    private static final Pattern MEMBERS = Pattern.compile("members: [^=]*");
 
     private static final int MAX_KEY_BYTES = 24;
     private static final int MAX_VALUE_BYTES = 24;
@@ -79,6 +85,17 @@ public final class LogCommandFormatter {
         };
     }
 
+    /** Returns a summary of a membership entry, such as {@code members: n1 n2 n3, learner n4}. */
+    public static String summarize(Members members, IntFunction<String> nodeName) {
+        return "members: " + joinNames(members.voters(), nodeName)
+                + (members.isJoint() ? ", joint with " + joinNames(members.outgoing(), nodeName) : "")
+                + (members.learners().isEmpty() ? "" : ", learner " + joinNames(members.learners(), nodeName));
+    }
+
+    private static String joinNames(List<Members.Member> members, IntFunction<String> nodeName) {
+        return members.stream().map(member -> nodeName.apply(member.nodeId())).collect(Collectors.joining(" "));
+    }
+
     private static String describeRequestId(Request.Tag tag) {
         return " (sent with request id " + Long.toHexString(tag.sessionMs()) + "-"
                 + Long.toHexString(tag.sessionRandom()) + "-" + Long.toHexString(tag.seq()) + ")";
@@ -110,9 +127,12 @@ public final class LogCommandFormatter {
 
     /**
      * Converts a summary to the stable form that scripts read, which omits the refusal of a write, the request id of
-     * an append and the version that a transaction expects.
+     * an append, the version that a transaction expects and the nodes in a membership entry.
      */
     public static String toStableSummary(String summary) {
+        if (MEMBERS.matcher(summary).matches()) {
+            return "members";
+        }
         String withoutRefusal = summary.endsWith(REFUSED_SUFFIX)
                 ? summary.substring(0, summary.length() - REFUSED_SUFFIX.length())
                 : REQUEST_ID.matcher(summary).replaceFirst("");

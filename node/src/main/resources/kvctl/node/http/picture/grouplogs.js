@@ -11,6 +11,7 @@ import {INACTIVE_STATES, hasEntry, termAt} from './scene.js';
 const ENTRY_WIDTHS = {min: 56, max: 136, maxConditional: 210};
 const LARGE_ENTRY_WIDTHS = {min: 112, max: 200, maxConditional: 270};
 const LESSON_WRITE = /^lesson(\.tmp\d+)?=/;
+const MEMBERS = /^members: (?!.*=)/;
 const REFUSED_SUFFIX = ' (refused: condition failed)';
 export const REQUEST_ID_SUFFIX = / \(sent with request id ([0-9a-f]+-[0-9a-f]+-[0-9a-f]+)\)( \(duplicate: skipped\))?$/;
 
@@ -211,6 +212,10 @@ function hasWritesToOtherKeys({members, lesson, textOf}) {
  * @param {{omitsKey: boolean}} scene
  */
 export function parseEntry(text = '', {omitsKey}) {
+  if (MEMBERS.test(text)) {
+    const write = text.replace(MEMBERS, '').replace(', joint with ', ' & ');
+    return {write, condition: ' · members', requestId: '', isRefused: false, isDuplicate: false};
+  }
   const isRefused = text.endsWith(REFUSED_SUFFIX);
   const [, id, duplicate] = text.match(REQUEST_ID_SUFFIX) ?? [];
   const summary = (isRefused ? text.slice(0, -REFUSED_SUFFIX.length) : text.replace(REQUEST_ID_SUFFIX, '')).replace(omitsKey ? LESSON_WRITE : '', '');
@@ -236,7 +241,7 @@ function entryWidth({write, condition, requestId}, {lesson, term, layout: {logs:
   const {min, max, maxConditional} = fontSize ? LARGE_ENTRY_WIDTHS : ENTRY_WIDTHS;
   const headingWidth = lesson ? textWidth(requestId || `term ${term}`, fontSize ?? 17, fontSize ? 400 : 700) + 12 : 0;
   const conditionWidth = condition ? textWidth(`00${condition}`, fontSize ?? 17, fontSize ? 400 : 700) + 14 : 0;
-  return Math.max(min, headingWidth, Math.min(max, writeWidth(write, fontSize ?? 16) + 14), Math.min(maxConditional, conditionWidth));
+  return Math.max(min, headingWidth, Math.min(condition ? maxConditional : max, writeWidth(write, fontSize ?? 16) + 14), Math.min(maxConditional, conditionWidth));
 }
 
 /**

@@ -259,7 +259,7 @@ function buildScene(frame) {
   const term = Math.max(0, ...members.map(node => node.replica?.term ?? 0));
   const isBusy = timeline.rate(activeTab, frame.at) > 60;
   const textOf = (index, entryTerm) => frame.entries[`${activeTab}/${index}/${entryTerm}`];
-  const layout = computeLayout(svg, members.length);
+  const layout = computeLayout(svg, members.length, timeline.hasActivity(frame.traffic ? 'messages' : activeTab, frame.at));
   const hasNoRoles = members.some(node => node.replica) && members.every(node => !node.replica || node.replica.role === 'untold');
   return {slow: frame.slow > 1, map, group: activeGroup, members, leader, rules, term, isBusy, layout, name, textOf, hasNoRoles, traffic: frame.traffic,
     lesson, at: frame.at, messages: frame.messages ?? [], preview: parsePreview(lesson?.faults ?? []), faultText: id => faultTexts.get(id) ?? id};
@@ -323,6 +323,7 @@ function draw(frame) {
 function drawOverview(model, scene, frame) {
   const earlier = frameHistory.findLast(each => each.at <= frame.at - MIN_REPLICA_LAG_MS) ?? frameHistory[0];
   overview.draw(model, scene, frame, JSON.parse(earlier.text));
+  overview.root.classList.toggle('idle', !timeline.hasActivity('all', frame.at));
   timeline.drawChartAlone(overview.chart, scene, startedAt);
 }
 

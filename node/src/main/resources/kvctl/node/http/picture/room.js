@@ -30,19 +30,20 @@ export function fitWindow() {
 }
 
 /** Computes the layout for a group of `nodeCount` nodes, or for the shards view if it is 0, and sets the SVG's viewBox. */
-export function computeLayout(svg, nodeCount) {
+export function computeLayout(svg, nodeCount, needsChart) {
   const box = svg.getBoundingClientRect();
   const [width, height] = [Math.max(640, Math.min(1500, box.width / scale)), box.height / scale];
   const layout = nodeCount && document.body.classList.contains('phone') ? phoneLayout(height, nodeCount) :
-    document.body.classList.contains('narrow') ? stackedLayout(width, height, nodeCount) : sideBySideLayout(Math.max(MIN_WIDE_WIDTH, width), height, nodeCount);
+    document.body.classList.contains('narrow') ? stackedLayout(width, height, nodeCount) :
+      sideBySideLayout(Math.max(MIN_WIDE_WIDTH, width), height, nodeCount, needsChart || !nodeCount);
   svg.setAttribute('viewBox', `0 ${TOP} ${layout.width} ${layout.bottom - TOP}`);
   return layout;
 }
 
 /** A lesson has no chart and no event log. Its logs are large, and the lines of its client come between them and the legend. */
-function sideBySideLayout(width, height, nodeCount) {
+function sideBySideLayout(width, height, nodeCount, needsChart) {
   const isLesson = nodeCount > 0 && document.body.classList.contains('teaching');
-  const hasChart = height > 570 && !isLesson;
+  const hasChart = needsChart && height > 570 && !isLesson;
   return {
     width, right: width - 24, bottom: hasChart ? 676 : 528, hasChart,
     ring: {x: 300, top: 70, height: 386, radius: nodeCount < 5 ? 56 : nodeCount < 7 ? 50 : 44, radiusX: nodeCount < 3 ? 150 : 212, hasApex: true, fontSize: LARGE_FONT_SIZE},

@@ -7,6 +7,7 @@ const MARKER_MERGE_WINDOW_MS = 1_500;
 const RECOVERED_STATES = {up: 'back', older: 'back', starting: 'starting'};
 const FAULTY_STATES = {silent: 'not responding', paused: 'paused', killed: 'killed', stopped: 'stopped', died: 'down', down: 'down', new: 'down',
   full: 'full', wiped: 'wiped'};
+const MIN_CHART_SAMPLES = 10; // A few single writes do not make the chart appear, because that moves the picture.
 const LEFT = 24;
 const CHART_TOP = 528;
 const CHART_HEIGHT = 148;
@@ -51,6 +52,11 @@ export class TimelineView {
   rate(key, at) {
     const near = (this.samples.get(key) ?? []).filter(each => each.at > at - 1000 && each.at <= at);
     return near.reduce((sum, each) => sum + each.rate, 0) / Math.max(1, near.length);
+  }
+
+  /** Returns whether the chart with the given key would show any activity during the minute before `at`. */
+  hasActivity(key, at) {
+    return (this.samples.get(key) ?? []).filter(each => each.rate > 0 && each.at > at - SPAN_MS && each.at <= at).length >= MIN_CHART_SAMPLES;
   }
 
   // --- event log ---

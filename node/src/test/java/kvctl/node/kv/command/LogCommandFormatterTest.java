@@ -9,6 +9,7 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Txn;
+import kvctl.raft.Members;
 import kvctl.text.Bytes;
 import org.junit.jupiter.api.Test;
 
@@ -21,6 +22,15 @@ final class LogCommandFormatterTest {
 
     private static String summarize(Op op, String key, String value) {
         return summarize(op, Bytes.fromText(key), Bytes.fromText(value));
+    }
+
+    @Test
+    void membershipEntryNamesItsNodesExceptForScripts() {
+        Members members = Members.ofInitialVoters(List.of(1, 2)).withLearner(3, 9);
+        String summary = LogCommandFormatter.summarize(members, id -> "n" + id);
+        assertThat(summary).isEqualTo("members: n1 n2, learner n3");
+        assertThat(LogCommandFormatter.toStableSummary(summary)).isEqualTo("members");
+        assertThat(LogCommandFormatter.toStableSummary("members: n1=x")).isEqualTo("members: n1=x");
     }
 
     @Test

@@ -4,6 +4,9 @@ import kvctl.protocol.NodeSight.Event;
 
 /** Formats the events of a replica as phrases that follow the node's name, such as "votes for n2". */
 public final class GroupEventFormatter {
+    /** The value of a refusal that answers a request for a pre-vote. */
+    public static final long PRE_VOTE = 1;
+
     private GroupEventFormatter() {}
 
     /** Formats an event, given the name of its peer. */
