@@ -232,7 +232,7 @@ final class OldReleaseDataIT {
         assertKeysMatchListing(listing);
         assertConfigurationMatches(home.resolve("configuration.json"));
 
-        assertThat(kvctl.run("doctor").out()).contains("The data needs release dd0a4565 or later.");
+        assertThat(kvctl.run("doctor").out()).contains("The data needs release 9 (dd0a4565) or later.");
 
         kvctl.run("-e", "migrate resume", "-e", "wait migrated", "-e", "move 0 g2 --wait")
                 .assertSuccess();
@@ -255,7 +255,7 @@ final class OldReleaseDataIT {
         assertKeysMatchListing(listing);
         assertConfigurationMatches(home.resolve("configuration.json"));
 
-        assertThat(kvctl.run("doctor").out()).contains("The data needs release dd0a4565 or later.");
+        assertThat(kvctl.run("doctor").out()).contains("The data needs release 9 (dd0a4565) or later.");
         assertThat(dataVersion).hasBinaryContent(released);
 
         for (String prefix : List.of("before", "after")) {

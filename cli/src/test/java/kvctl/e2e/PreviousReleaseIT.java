@@ -102,12 +102,12 @@ final class PreviousReleaseIT {
             assertThat(findOldNodes(3)).containsOnly(false);
             run(old, "put city Delhi --ttl 1h");
             run(current, "leave g2 --wait");
-            assertThat(run(current, "doctor")).contains("The data needs release 34b1ab06 or later.");
+            assertThat(run(current, "doctor")).contains("The data needs release 4 (34b1ab06) or later.");
             for (String command :
                     List.of("migrate pause", "join g3 n1 n2 n3 --no-wait", "migrate cancel", "migrate resume")) {
                 run(current, command);
             }
-            assertThat(run(current, "doctor")).contains("needs release dd0a4565 or later.");
+            assertThat(run(current, "doctor")).contains("needs release 9 (dd0a4565) or later.");
             assertThat(run(old, "doctor")).doesNotContain("no health report");
             writers.forEach(SequenceAppender::awaitNextAppend);
 

@@ -3,7 +3,7 @@ package kvctl.protocol;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** An earlier release of kvctl, which is named by its commit, and the newest protocol version that it supports. */
+/** An earlier release of kvctl, which is identified by its commit, and the newest protocol version that it supports. */
 public record Release(String commit, int protocolVersion) {
     /** All earlier releases, oldest first. */
     public static final List<Release> ALL = List.of(
@@ -17,6 +17,11 @@ public record Release(String commit, int protocolVersion) {
             new Release("e324afd5", 12),
             new Release("dd0a4565", 13),
             new Release("a79a1d0e", 14));
+
+    /** Returns the number by which the manual and the messages name this release. The oldest has 1. */
+    public int number() {
+        return ALL.indexOf(this) + 1;
+    }
 
     /** Returns the release before this build. */
     public static Release previous() {

@@ -27,11 +27,15 @@ final class RollbackCheck {
         String text =
                 "The data" + (limiting.size() == versions.size() ? "" : " of " + DiagnosisText.list(limiting, "and"))
                         + (oldest == null
-                                ? " needs a release after " + Release.previous().commit() + ", with protocol version "
+                                ? " needs a later release than " + name(Release.previous()) + ", with protocol version "
                                         + needed + "."
-                                : " needs release " + oldest.commit() + " or later.")
+                                : " needs release " + name(oldest) + " or later.")
                         + (unchecked.isEmpty() ? "" : " Not checked: " + DiagnosisText.list(unchecked, "and") + ".");
         return Optional.of(new DoctorFinding(DoctorFinding.Level.OK, "rollback", null, text, null));
+    }
+
+    private static String name(Release release) {
+        return release.number() + " (" + release.commit() + ")";
     }
 
     private static List<String> findNodes(Map<String, Integer> versions, int version) {
