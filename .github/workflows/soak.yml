@@ -15,7 +15,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # The upgrade tests build earlier releases.
-      - uses: mamba-org/setup-micromamba@v2 # It installs the JDK for the tests under Wine.
+      - uses: mamba-org/setup-micromamba@v3 # It installs the JDK for the tests under Wine.
       # The tests on network namespaces need root.
       - run: sudo --preserve-env env "PATH=$PATH" ./install.sh --test --soak
       - uses: actions/upload-artifact@v7
