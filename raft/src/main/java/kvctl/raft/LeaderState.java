@@ -351,7 +351,9 @@ final class LeaderState {
                 out.add(new OutgoingMessage(progress.nodeId, createHeartbeat(progress, commitIndex)));
             }
         }
-        lastSentCommitIndex = out.size() > before ? commitIndex : lastSentCommitIndex;
+        if (out.size() > before) {
+            lastSentCommitIndex = commitIndex;
+        }
         return broadcast;
     }
 

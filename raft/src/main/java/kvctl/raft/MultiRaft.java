@@ -511,11 +511,14 @@ public final class MultiRaft {
     public long nextDeadlineMs() {
         long deadlineMs = nextChunkRetryMs;
         for (Replica replica : replicas.values()) {
-            long replicaDeadlineMs = replica.hasPendingWork()
-                    ? Long.MIN_VALUE
-                    : Math.min(replica.raft.nextHeartbeatOrElectionMs(), replica.reads.nextFollowerReadDeadlineMs());
-            deadlineMs = Math.min(deadlineMs, replicaDeadlineMs);
-            deadlineMs = replica.hasEntriesToApply() ? Math.min(deadlineMs, nextApplyMs) : deadlineMs;
+            if (replica.hasPendingWork()) {
+                return Long.MIN_VALUE;
+            }
+            deadlineMs = Math.min(deadlineMs, replica.raft.nextHeartbeatOrElectionMs());
+            deadlineMs = Math.min(deadlineMs, replica.reads.nextFollowerReadDeadlineMs());
+            if (replica.hasEntriesToApply()) {
+                deadlineMs = Math.min(deadlineMs, nextApplyMs);
+            }
         }
         return deadlineMs;
     }

@@ -268,31 +268,40 @@ final class Raft {
     }
 
     private void handlePreVote(int from, PreVote preVote, long nowMs) {
+        voteRefusal = findReasonToRefuse(from, preVote, nowMs);
+        if (voteRefusal == null) {
+            afterSave.add(new OutgoingMessage(from, new PreVoteReply(preVote.term(), true)));
+        } else {
+            afterSave.add(new OutgoingMessage(from, new PreVoteReply(currentTerm, false)));
+        }
+    }
+
+    /** Returns the first rule that forbids a pre-vote (thesis §9.6), or null if it is granted. */
+    private @Nullable VoteRefusal findReasonToRefuse(int from, PreVote preVote, long nowMs) {
+        if (hasLiveLeader(nowMs)) {
+            return VoteRefusal.LIVE_LEADER;
+        }
+        if (preVote.term() <= currentTerm) {
+            return VoteRefusal.OLDER_TERM;
+        }
+        if (!log.isCandidateLogUpToDate(preVote.lastLogIndex(), preVote.lastLogTerm())) {
+            return VoteRefusal.OLDER_LOG;
+        }
+        if (!eligibility.canVoteFor(from, commitIndex)) {
+            return VoteRefusal.NOT_ELIGIBLE;
+        }
         // A candidate that skips a term has not timed out, but was interrupted by a replica with a higher term.
         boolean isRepeated = from == lastSupportedId && preVote.term() == currentTerm + 1;
-        boolean grant = preVote.term() > currentTerm
-                && eligibility.canVoteFor(from, commitIndex)
-                && !hasLiveLeader(nowMs)
-                && (!isRepeated || nowMs >= refuseRepeatedPreVoteUntilMs)
-                && log.isCandidateLogUpToDate(preVote.lastLogIndex(), preVote.lastLogTerm());
-        if (!grant) {
-            voteRefusal = hasLiveLeader(nowMs)
-                    ? VoteRefusal.LIVE_LEADER
-                    : preVote.term() <= currentTerm
-                            ? VoteRefusal.OLDER_TERM
-                            : explainRefusal(
-                                    from,
-                                    preVote.lastLogIndex(),
-                                    preVote.lastLogTerm(),
-                                    VoteRefusal.REPEATED_CANDIDATE);
+        if (isRepeated && nowMs < refuseRepeatedPreVoteUntilMs) {
+            return VoteRefusal.REPEATED_CANDIDATE;
         }
-        afterSave.add(new OutgoingMessage(from, new PreVoteReply(grant ? preVote.term() : currentTerm, grant)));
+        return null;
     }
 
     private void handlePreVoteReply(int from, PreVoteReply reply, long nowMs) {
-        boolean isForCurrentPreVote =
-                reply.voteGranted() ? reply.term() == currentTerm + 1 : reply.term() == currentTerm;
-        if (role != Role.PRE_CANDIDATE || !isForCurrentPreVote) {
+        // A granted pre-vote carries the proposed term, and a refused one the voter's own term.
+        long expectedTerm = reply.voteGranted() ? currentTerm + 1 : currentTerm;
+        if (role != Role.PRE_CANDIDATE || reply.term() != expectedTerm) {
             return;
         }
         votes.recordVote(from, reply.voteGranted());
@@ -305,26 +314,30 @@ final class Raft {
     }
 
     private void handleRequestVote(int from, RequestVote request, long nowMs) {
-        boolean grant = request.term() == currentTerm
-                && eligibility.canVoteFor(from, commitIndex)
-                && (votedFor == HardState.NO_NODE || votedFor == request.candidateId())
-                && log.isCandidateLogUpToDate(request.lastLogIndex(), request.lastLogTerm());
-        if (grant) {
+        voteRefusal = findReasonToRefuse(from, request);
+        boolean isGranted = voteRefusal == null;
+        if (isGranted) {
             votedFor = request.candidateId();
             resetElectionTimerFor(from, nowMs);
-        } else {
-            voteRefusal = request.term() < currentTerm
-                    ? VoteRefusal.OLDER_TERM
-                    : explainRefusal(from, request.lastLogIndex(), request.lastLogTerm(), VoteRefusal.ALREADY_VOTED);
         }
-        afterSave.add(new OutgoingMessage(from, new RequestVoteReply(currentTerm, grant)));
+        afterSave.add(new OutgoingMessage(from, new RequestVoteReply(currentTerm, isGranted)));
     }
 
-    private VoteRefusal explainRefusal(int from, long lastLogIndex, long lastLogTerm, VoteRefusal otherwise) {
-        if (!log.isCandidateLogUpToDate(lastLogIndex, lastLogTerm)) {
+    /** Returns the first rule that forbids a vote (Figure 2, RequestVote receiver), or null if it is granted. */
+    private @Nullable VoteRefusal findReasonToRefuse(int from, RequestVote request) {
+        if (request.term() < currentTerm) {
+            return VoteRefusal.OLDER_TERM;
+        }
+        if (!log.isCandidateLogUpToDate(request.lastLogIndex(), request.lastLogTerm())) {
             return VoteRefusal.OLDER_LOG;
         }
-        return eligibility.canVoteFor(from, commitIndex) ? otherwise : VoteRefusal.NOT_ELIGIBLE;
+        if (!eligibility.canVoteFor(from, commitIndex)) {
+            return VoteRefusal.NOT_ELIGIBLE;
+        }
+        if (votedFor != HardState.NO_NODE && votedFor != request.candidateId()) {
+            return VoteRefusal.ALREADY_VOTED;
+        }
+        return null;
     }
 
     private void handleRequestVoteReply(int from, RequestVoteReply reply, long nowMs) {
@@ -378,10 +391,14 @@ final class Raft {
             return recoveryBackoff.shouldDrop(from, reply, currentTerm, nowMs);
         }
         // The term of a recovering replica would otherwise bypass that backoff (HAZARDS R22).
-        boolean isLateReply = isVoteReply(message)
-                ? votes == null
-                : message instanceof AppendEntriesReply late && !late.countsInQuorum();
-        return isLateReply && hasLiveLeader(nowMs);
+        return isLateReply(message) && hasLiveLeader(nowMs);
+    }
+
+    private boolean isLateReply(Message message) {
+        if (isVoteReply(message)) {
+            return votes == null;
+        }
+        return message instanceof AppendEntriesReply reply && !reply.countsInQuorum();
     }
 
     /**
@@ -628,22 +645,28 @@ final class Raft {
         boolean hardStateIsSaved = hardState.equals(savedHardState);
         if (role == Role.LEADER) {
             List<OutgoingMessage> out = hardStateIsSaved ? beforeSave : afterSave;
-            if (leaderState.replicate(
-                    commitIndex, leaderState.rescheduleHeartbeatIfDue(nowMs), nowMs, outbox, out, chunks)) {
+            boolean isHeartbeatDue = leaderState.rescheduleHeartbeatIfDue(nowMs);
+            boolean hasBroadcast = leaderState.replicate(commitIndex, isHeartbeatDue, nowMs, outbox, out, chunks);
+            if (hasBroadcast) {
                 leaderState.startLeaseRenewal(commitIndex, nowIncludingPausesMs(nowMs));
             }
             leaderState.maybeSendTimeoutNow(out);
             leaderState.confirmReads(confirmedReads);
             leaderState.sendReadIndexReplies(out);
         }
-        List<Entry> unsaved = log.unsavedEntries();
-        RaftStore.RaftStateUpdate save = hardStateIsSaved && unsaved.isEmpty() && newLogStart == null
-                ? null
-                : new RaftStore.RaftStateUpdate(
-                        groupId, hardStateIsSaved ? null : hardState, newLogStart, unsaved, pendingSnapshot);
+        RaftStore.RaftStateUpdate save = collectUnsavedState(hardStateIsSaved ? null : hardState);
         Ready ready = new Ready(beforeSave, save, afterSave, chunks);
         afterSave = new ArrayList<>();
         return ready;
+    }
+
+    /** Returns the state to persist, or null if nothing has changed. */
+    private RaftStore.@Nullable RaftStateUpdate collectUnsavedState(@Nullable HardState changedHardState) {
+        List<Entry> unsaved = log.unsavedEntries();
+        if (changedHardState == null && unsaved.isEmpty() && newLogStart == null) {
+            return null;
+        }
+        return new RaftStore.RaftStateUpdate(groupId, changedHardState, newLogStart, unsaved, pendingSnapshot);
     }
 
     /** Records that the state in the last {@link Ready} is now durable. */

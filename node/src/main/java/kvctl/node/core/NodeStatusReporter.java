@@ -156,9 +156,9 @@ final class NodeStatusReporter {
                     case COMMAND ->
                         groupId == ShardMap.CONTROLLER ? "map" : LogCommandFormatter.summarize(entry.command());
                 };
-                if (machine != null && machine.writes().hasConditionFailed(entry.index())) {
+                if (machine != null && machine.writes().recentOutcomes().hasConditionFailed(entry.index())) {
                     text += LogCommandFormatter.REFUSED_SUFFIX;
-                } else if (machine != null && machine.writes().isDuplicateAppend(entry.index())) {
+                } else if (machine != null && machine.writes().recentOutcomes().isDuplicateAppend(entry.index())) {
                     text += LogCommandFormatter.DUPLICATE_SUFFIX;
                 }
                 texts.add(new EntryText(groupId, entry.index(), entry.term(), text));

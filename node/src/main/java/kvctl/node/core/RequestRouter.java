@@ -40,7 +40,8 @@ final class RequestRouter {
         this.expiryScheduler = new ExpiryScheduler(
                 raft, replicaManager, budget, groupId -> groups.checkDiskSpace(groupId, true) == null);
         this.versionFloor = new KeyVersionFloorEnforcer(raft, replicaManager);
-        this.writes = new WriteHandler(groups, consistency, expiryScheduler, versionFloor, budget.progress());
+        this.writes = new WriteHandler(
+                groups, groups.reporter().peers(), consistency, expiryScheduler, versionFloor, budget.progress());
         this.reads = new ReadHandler(groups, consistency, expiryScheduler, versionFloor, views);
         this.watches = new WatchManager(groups);
         this.watchHandler = new WatchHandler(groups, expiryScheduler, versionFloor, watches, this::realMs);

@@ -2,6 +2,7 @@ package kvctl.node.core;
 
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
+import kvctl.node.control.ControlMessageSender;
 import kvctl.node.flow.AdmissionController;
 import kvctl.node.flow.JobProgressMonitor;
 import kvctl.node.flow.JobProgressMonitor.Writers;
@@ -13,7 +14,6 @@ import kvctl.node.kv.command.WriteCommand;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Feature;
-import kvctl.protocol.Hello;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
@@ -39,6 +39,7 @@ final class WriteHandler implements RequestCallback.Handler {
     private final ConsistencyLevelHandler consistency;
     private final ExpiryScheduler expiryScheduler;
     private final KeyVersionFloorEnforcer versionFloor;
+    private final WriteVersionGate versionGate;
     private final ShardFormatUpgradePolicy upgrades;
     private final SessionEvictionScheduler evictions;
     private final PutBatcher batcher;
@@ -46,6 +47,7 @@ final class WriteHandler implements RequestCallback.Handler {
 
     WriteHandler(
             LocalGroups groups,
+            ControlMessageSender peers,
             ConsistencyLevelHandler consistency,
             ExpiryScheduler expiryScheduler,
             KeyVersionFloorEnforcer versionFloor,
@@ -58,9 +60,10 @@ final class WriteHandler implements RequestCallback.Handler {
         this.consistency = consistency;
         this.expiryScheduler = expiryScheduler;
         this.versionFloor = versionFloor;
+        this.versionGate = new WriteVersionGate(groups, peers);
         this.upgrades = new ShardFormatUpgradePolicy(replicaManager, groups.reporter());
         this.evictions = new SessionEvictionScheduler(groups);
-        this.batcher = new PutBatcher(raft, () -> groups.reporter().peers().canUse(Feature.PUT_BATCHES));
+        this.batcher = new PutBatcher(raft, () -> peers.canUse(Feature.PUT_BATCHES));
         this.admission = new AdmissionController(
                 replicaManager.limits(),
                 jobs,
@@ -131,21 +134,17 @@ final class WriteHandler implements RequestCallback.Handler {
     }
 
     private void handleWrite(PendingRequest pending, Request.Write write, long readBytes) {
-        String problem = write.op() == Op.CAS && pending.ack() == Ack.LEADER
-                ? "A cas can't be acknowledged by the leader alone, because its result is known only when it is "
-                        + "applied."
-                : Limits.validateWrite(write.key(), write.value());
+        String problem = findProblem(write, pending.ack());
         if (problem != null) {
             pending.respond(new Refused(Code.BAD_REQUEST, problem, 0));
             return;
         }
         int shardId = Shards.forKey(write.key(), groups.shardCount());
         int groupId = groups.groupIdForShard(shardId);
-        Refused versionRejection = checkFollowersCanDecode(
-                write.op().leastVersion(),
-                write.tag().isNamed() ? Feature.IDEMPOTENCY_KEYS.version() : Hello.OLDEST_VERSION);
-        Refused rejection =
-                versionRejection == null ? checkWritable(groupId, shardId, write.op() == Op.DELETE) : versionRejection;
+        Refused rejection = versionGate.check(write);
+        if (rejection == null) {
+            rejection = checkWritable(groupId, shardId, write.op() == Op.DELETE);
+        }
         if (rejection != null) {
             pending.respond(rejection);
             return;
@@ -170,6 +169,15 @@ final class WriteHandler implements RequestCallback.Handler {
             batcher.proposeQueued();
             raft.propose(groupId, command, newRequestCallback(pending, groupId));
         }
+    }
+
+    /** Returns why the write is invalid, or null if it is valid. */
+    private static @Nullable String findProblem(Request.Write write, Ack ack) {
+        if (write.op() == Op.CAS && ack == Ack.LEADER) {
+            return "A cas can't be acknowledged by the leader alone, because its result is known only when it is "
+                    + "applied.";
+        }
+        return Limits.validateWrite(write.key(), write.value());
     }
 
     /**
@@ -206,37 +214,6 @@ final class WriteHandler implements RequestCallback.Handler {
                 : shardNotServedRejection(groupId, shardId);
     }
 
-    /**
-     * Returns a rejection if a node could not decode a log entry, and otherwise null.
-     *
-     * @param assumedVersion a version that the entry needs too, and that a node which has not been reached is assumed to have
-     */
-    private @Nullable Refused checkFollowersCanDecode(int version, int assumedVersion) {
-        int needed = Math.max(version, assumedVersion);
-        Refused outdated = needed == Hello.OLDEST_VERSION ? null : groups.checkNodeProtocolVersions(needed);
-        return outdated != null
-                        || version <= assumedVersion
-                        || groups.reporter().peers().allNodesSupportProtocolVersion(version)
-                ? outdated
-                : new Refused(
-                        Code.CONFLICT,
-                        "A node that is down may be too old for this operation; start or remove it first.",
-                        0);
-    }
-
-    private static int leastVersionOf(Txn txn) {
-        int version = Feature.TRANSACTIONS.version();
-        for (Txn.Write write : txn.writes()) {
-            // A new action needs a case of its own, with the version that introduces it.
-            version = Math.max(
-                    version,
-                    switch (write.action()) {
-                        case PUT, APPEND, DELETE, INCR, EXPIRE, PUBLISH -> Feature.TRANSACTIONS.version();
-                    });
-        }
-        return version;
-    }
-
     private Refused shardNotServedRejection(int groupId, int shardId) {
         return new Refused(
                 Code.WRONG_GROUP,
@@ -248,9 +225,10 @@ final class WriteHandler implements RequestCallback.Handler {
         int groupId =
                 restore.shardId() < groups.shardCount() ? groups.groupIdForShard(restore.shardId()) : ShardMap.NO_GROUP;
         boolean hasTtls = Response.Row.anyEnds(restore.rows());
-        Refused versionRejection = groups.checkNodesSupport(Feature.RESTORE_WITH_NEW_VERSIONS);
-        Refused rejection =
-                versionRejection == null ? checkWritable(groupId, restore.shardId(), false) : versionRejection;
+        Refused rejection = groups.checkNodesSupport(Feature.RESTORE_WITH_NEW_VERSIONS);
+        if (rejection == null) {
+            rejection = checkWritable(groupId, restore.shardId(), false);
+        }
         if (rejection != null) {
             pending.respond(rejection);
         } else if (hasTtls) {
@@ -267,7 +245,9 @@ final class WriteHandler implements RequestCallback.Handler {
     private void handleTransaction(PendingRequest pending, Request.Transact transact) {
         Txn txn = transact.txn();
         String problem = txn.problem();
-        problem = problem == null ? Txn.apart(txn.keys(), groups.shardCount()) : problem;
+        if (problem == null) {
+            problem = Txn.apart(txn.keys(), groups.shardCount());
+        }
         if (problem != null) {
             pending.respond(new Refused(Code.BAD_REQUEST, problem, 0));
             return;
@@ -275,8 +255,10 @@ final class WriteHandler implements RequestCallback.Handler {
         int shardId = Shards.forKey(transact.key(), groups.shardCount());
         int groupId = groups.groupIdForShard(shardId);
         boolean onlyDeletes = txn.writes().stream().allMatch(write -> write.action() == Txn.Action.DELETE);
-        Refused versionRejection = checkFollowersCanDecode(leastVersionOf(txn), Feature.TRANSACTIONS.version());
-        Refused rejection = versionRejection == null ? checkWritable(groupId, shardId, onlyDeletes) : versionRejection;
+        Refused rejection = versionGate.check(txn);
+        if (rejection == null) {
+            rejection = checkWritable(groupId, shardId, onlyDeletes);
+        }
         if (rejection == null) {
             proposeWithTimestamp(
                     pending,
@@ -335,11 +317,11 @@ final class WriteHandler implements RequestCallback.Handler {
     /** Responds to a write that has been applied, or that the leader alone has accepted. */
     @Override
     public void onSuccess(RequestCallback callback, long index, @Nullable Object reply) {
-        callback.pending()
-                .respond(
-                        reply instanceof Response response
-                                ? response
-                                : new Response.Accepted((Long) reply, callback.groupId(), index));
+        if (reply instanceof Response response) {
+            callback.pending().respond(response);
+        } else {
+            callback.pending().respond(new Response.Accepted((Long) reply, callback.groupId(), index));
+        }
     }
 
     /** Rejects a write. Once it has been proposed, it may still be applied, so its outcome is unknown (HAZARDS E10). */

@@ -104,15 +104,8 @@ final class MigrationApplier {
 
     /** The shard takes the migration's number even if the copy has not begun, so that a delayed COPY has no effect. */
     private Response applyCancel(ShardMetadata shard, MigrationCommand cancel) {
-        boolean isUnstarted = shard.status == ShardState.Status.SERVING && shard.configNumber < cancel.configNumber();
-        boolean mayUnfreeze = cancel.op() == MigrationCommand.Op.UNFREEZE;
-        if (isUnstarted
-                || isInState(shard, ShardState.Status.COPYING, cancel)
-                || mayUnfreeze && isInState(shard, ShardState.Status.FROZEN, cancel)) {
-            (isUnstarted
-                            ? CodeProbe.CANCELLED_BEFORE_COPY
-                            : mayUnfreeze ? CodeProbe.SHARD_UNFROZEN : CodeProbe.CANCELLED_DURING_COPY)
-                    .hit();
+        if (isCancellable(shard, cancel)) {
+            probeCancellation(shard, cancel);
             shard.transitionTo(ShardState.Status.SERVING, cancel.configNumber());
         } else if (!isInState(shard, ShardState.Status.SERVING, cancel)) {
             return conflictResponse(shard, cancel);
@@ -120,6 +113,26 @@ final class MigrationApplier {
         shard.dropping = !deleteRowBatch(shard, CHANGE_LOG_TABLES);
         shards.markDirty(shard);
         return shard.dropping ? moreRowsResponse(shard) : OK;
+    }
+
+    private static boolean isCancellable(ShardMetadata shard, MigrationCommand cancel) {
+        if (shard.status == ShardState.Status.SERVING) {
+            return shard.configNumber < cancel.configNumber();
+        }
+        if (isInState(shard, ShardState.Status.FROZEN, cancel)) {
+            return cancel.op() == MigrationCommand.Op.UNFREEZE;
+        }
+        return isInState(shard, ShardState.Status.COPYING, cancel);
+    }
+
+    private static void probeCancellation(ShardMetadata shard, MigrationCommand cancel) {
+        if (shard.status == ShardState.Status.SERVING) {
+            CodeProbe.CANCELLED_BEFORE_COPY.hit();
+        } else if (cancel.op() == MigrationCommand.Op.UNFREEZE) {
+            CodeProbe.SHARD_UNFROZEN.hit();
+        } else {
+            CodeProbe.CANCELLED_DURING_COPY.hit();
+        }
     }
 
     private static Response moreRowsResponse(ShardMetadata shard) {

@@ -46,9 +46,9 @@ public final class WriteApplier {
             "This request id was already used for another write, so nothing was written. Use a new id, or none.",
             0);
 
-    private static final Comparator<ShardMetadata> MOST_SESSIONS_FIRST = (a, b) -> a.sessionCount == b.sessionCount
-            ? Integer.compare(a.id, b.id)
-            : Long.compare(b.sessionCount, a.sessionCount);
+    private static final Comparator<ShardMetadata> MOST_SESSIONS_FIRST = Comparator.<ShardMetadata>comparingLong(
+                    shard -> -shard.sessionCount)
+            .thenComparingInt(shard -> shard.id);
 
     private final int groupId;
     private final ShardMetadataTable shards;
@@ -57,12 +57,7 @@ public final class WriteApplier {
     private final MigrationChangeLog changeLog;
     private final LongSupplier nowMs;
     private final WriteFingerprints fingerprints = new WriteFingerprints();
-
-    /** The log indexes of recent writes whose condition failed, each stored at its value modulo the array's length. */
-    private final long[] failedConditionIndexes = new long[Limits.MAX_ENTRY_SUMMARIES];
-
-    /** The log indexes of recent appends that were duplicates, stored like {@link #failedConditionIndexes}. */
-    private final long[] duplicateAppendIndexes = new long[Limits.MAX_ENTRY_SUMMARIES];
+    private final RecentWriteOutcomes recentOutcomes = new RecentWriteOutcomes();
 
     /** The term of the entry that is being applied. */
     private long term;
@@ -104,9 +99,10 @@ public final class WriteApplier {
             return upgradeShardFormatAndApplyWrite(
                     index, DeduplicatedCommand.decode(ShardFormatUpgradeCommand.unwrap(command)));
         }
-        return ClockTickCommand.matchesOpcode(command)
-                ? applyClockTick(ClockTickCommand.decode(command))
-                : applyWrite(index, DeduplicatedCommand.decode(command));
+        if (ClockTickCommand.matchesOpcode(command)) {
+            return applyClockTick(ClockTickCommand.decode(command));
+        }
+        return applyWrite(index, DeduplicatedCommand.decode(command));
     }
 
     private Response applyRaiseMinKeyVersion(long floor) {
@@ -184,7 +180,9 @@ public final class WriteApplier {
                 return sessionExpiredResponse(shard, "The session of " + tag.sessionMs());
             }
             evicted = sessions.evictIfFull(shard);
-            tag = tag.isNamed() ? sessions.registerIdempotencyKey(shard, tag) : tag;
+            if (tag.isNamed()) {
+                tag = sessions.registerIdempotencyKey(shard, tag);
+            }
             session = sessions.createSession(shard, tag);
         } else if (isNamed && session.findResult(tag.seq()) == null) {
             return REQUEST_ID_REUSED;
@@ -195,17 +193,12 @@ public final class WriteApplier {
             if (cached != null && !fingerprints.matchesCachedWrite(command, cached)) {
                 return REQUEST_ID_REUSED;
             } else if (cached != null) {
-                recordDuplicate(index, command);
+                recentOutcomes.recordDuplicate(index, command);
                 return cached.toResponse(groupId);
             }
         }
         CachedWriteResult result = executeWrite(index, command, shard);
-        if (result.kind() == CachedWriteResult.CONDITION_FAILED
-                || (result.kind() == CachedWriteResult.UNCHANGED
-                        && command instanceof WriteCommand write
-                        && (write.write().op() == Op.CAS || write.write().expectedVersion() != 0))) {
-            failedConditionIndexes[(int) (index % failedConditionIndexes.length)] = index;
-        }
+        recentOutcomes.recordResult(index, command, result);
         sessions.cacheResult(
                 session, tag, shard.isUpgraded ? result.withFingerprint(fingerprints.of(command)) : result);
         if (shard.status == ShardState.Status.COPYING) {
@@ -280,28 +273,12 @@ public final class WriteApplier {
         return new CachedWriteResult(CachedWriteResult.WRITTEN, shard.version, index, valueBytes);
     }
 
-    /**
-     * Returns whether the entry at the index is known to be a write whose condition failed. Only recent entries that
-     * this process has applied are known.
-     */
-    public boolean hasConditionFailed(long index) {
-        return failedConditionIndexes[(int) (index % failedConditionIndexes.length)] == index;
-    }
-
-    private void recordDuplicate(long index, DeduplicatedCommand command) {
-        if (command instanceof WriteCommand write && write.write().op().extendsValue()) {
-            duplicateAppendIndexes[(int) (index % duplicateAppendIndexes.length)] = index;
-        }
-    }
-
-    /** Returns whether this process has recently skipped the entry at the index as the retry of an append. */
-    public boolean isDuplicateAppend(long index) {
-        return duplicateAppendIndexes[(int) (index % duplicateAppendIndexes.length)] == index;
+    public RecentWriteOutcomes recentOutcomes() {
+        return recentOutcomes;
     }
 
     /** Estimates the size of the rows that applying a write, transaction or restore would read now. */
     public long estimateReadBytes(int shardId, Request write) {
-
         return keys.estimateReadBytes(shards.getOrDefault(shardId), write);
     }
 

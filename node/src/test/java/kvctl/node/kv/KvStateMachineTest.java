@@ -32,8 +32,10 @@ class KvStateMachineTest {
     @Test
     void failedConditionIsRememberedByLogIndex() {
         replica.apply(casRequest(requestId(1, 1), "a", 0, "first"), casRequest(requestId(1, 2), "a", 0, "second"));
-        assertThat(replica.machine().writes().hasConditionFailed(1)).isFalse();
-        assertThat(replica.machine().writes().hasConditionFailed(2)).isTrue();
+        assertThat(replica.machine().writes().recentOutcomes().hasConditionFailed(1))
+                .isFalse();
+        assertThat(replica.machine().writes().recentOutcomes().hasConditionFailed(2))
+                .isTrue();
     }
 
     @Test

@@ -249,9 +249,11 @@ public final class WriteAheadLog {
     }
 
     private boolean isExpectedBatchPosition(long position, long number, int at) {
-        return number > 0
-                ? position == number * files.segmentBytes() + at
-                : position >> 48 == 0 && position > at && (position - at) % files.segmentBytes() == 0;
+        if (number > 0) {
+            return position == number * files.segmentBytes() + at;
+        }
+        // The segment's number is unknown, so any plausible position with this offset is accepted.
+        return position >> 48 == 0 && position > at && (position - at) % files.segmentBytes() == 0;
     }
 
     private static int readBatchLength(byte[] bytes, int at) {
@@ -357,9 +359,11 @@ public final class WriteAheadLog {
     }
 
     private static Entry.EntryKind toEntryKind(byte recordType) {
-        return recordType == RECORD_NOOP
-                ? Entry.EntryKind.NOOP
-                : recordType == RECORD_COMMAND ? Entry.EntryKind.COMMAND : Entry.EntryKind.MEMBERS;
+        return switch (recordType) {
+            case RECORD_NOOP -> Entry.EntryKind.NOOP;
+            case RECORD_COMMAND -> Entry.EntryKind.COMMAND;
+            default -> Entry.EntryKind.MEMBERS;
+        };
     }
 
     private ByteBuffer startRecord(byte kind, int groupId, int contentBytes) {
@@ -449,7 +453,9 @@ public final class WriteAheadLog {
     private void preallocateIfNeeded() {
         if (freeFiles.isEmpty() && files.hasAmpleDiskSpace()) {
             // If space is low, rely on the next checkpoint to free an old segment file for reuse in time.
-            preallocation = preallocation == null ? new BackgroundTask<>(files::addFile) : preallocation;
+            if (preallocation == null) {
+                preallocation = new BackgroundTask<>(files::addFile);
+            }
             worker.execute(preallocation);
         }
     }
