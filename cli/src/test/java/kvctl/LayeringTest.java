@@ -302,7 +302,7 @@ final class LayeringTest {
             .orShould()
             .callMethod(TimeUnit.class, "sleep", long.class)
             .because("hand-written wait loops tend to miss the timeout, interruption or Ctrl-C, all of which"
-                    + " Shell.poll and Poll.until handle");
+                    + " Cancellation.pollUntil and Poll.until handle");
 
     @ArchTest
     static final ArchRule nodeSubpackagesDoNotDependOnStartupCode = noClasses()

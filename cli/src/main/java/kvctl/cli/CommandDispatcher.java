@@ -63,8 +63,8 @@ public final class CommandDispatcher implements CommandRunner {
 
     private int runTopLevel(boolean isProcessCommandLine, String... typed) {
         String[] args = resolveSynonyms(typed);
-        shell.setProcessCommandLine(isProcessCommandLine);
-        shell.resetSettings();
+        shell.session().setProcessCommandLine(isProcessCommandLine);
+        shell.session().resetSettings();
         return expandTildesAndExecute(cachedTreeFor(args), args);
     }
 
@@ -93,16 +93,18 @@ public final class CommandDispatcher implements CommandRunner {
     }
 
     private int expandTildesAndExecute(CommandLine tree, String... args) {
-        Long outerDeadlineMs = shell.waitDeadlineMs();
-        InterruptPolicy outerPolicy = shell.interruptPolicy();
+        Long outerDeadlineMs = shell.session().waitDeadlineMs();
+        InterruptPolicy outerPolicy = shell.cancellation().interruptPolicy();
         boolean outerMayHaveTakenEffect = shell.errorReporter().mayHaveTakenEffect();
         // The steps of "cluster up --apply" report errors on its behalf. Other nested commands have their own outcome.
-        shell.errorReporter().setMayHaveTakenEffect(outerMayHaveTakenEffect && shell.isApplyingTopology());
+        shell.errorReporter()
+                .setMayHaveTakenEffect(
+                        outerMayHaveTakenEffect && shell.session().isApplyingTopology());
         try {
             return tree.execute(TildeExpansion.expandArguments(shell, tree.getCommandSpec(), args));
         } finally {
-            shell.setWaitDeadlineMs(outerDeadlineMs);
-            shell.setInterruptPolicy(outerPolicy);
+            shell.session().setWaitDeadlineMs(outerDeadlineMs);
+            shell.cancellation().setInterruptPolicy(outerPolicy);
             shell.errorReporter().setMayHaveTakenEffect(outerMayHaveTakenEffect);
         }
     }
@@ -164,21 +166,21 @@ public final class CommandDispatcher implements CommandRunner {
     @Override
     public int runNested(String... rawArgs) {
         String[] args = resolveSynonyms(CommandLineExecutor.stripPastedPrompt(rawArgs));
-        shell.setProcessCommandLine(false);
+        shell.session().setProcessCommandLine(false);
         GlobalSettings outerSettings = shell.settings();
-        GlobalSettings base = shell.baseSettings();
+        GlobalSettings base = shell.session().baseSettings();
         String name = findCommandName(args);
         // Prefer the cached command tree, which holds the state of earlier commands. A running command is not
         // reentrant, however, so build a new tree if the nested command might be the same as the outer one.
         boolean mayBeRunning = name == null || runsNestedCommand(name);
         CommandLine tree = mayBeRunning ? buildTree(name) : cachedTreeFor(args);
-        shell.setBaseSettings(outerSettings);
+        shell.session().setBaseSettings(outerSettings);
         try {
             return expandTildesAndExecute(tree, args);
         } finally {
-            shell.setBaseSettings(base);
+            shell.session().setBaseSettings(base);
             // Restore the outer command's settings, because it continues and may run another nested command.
-            shell.applySettings(outerSettings);
+            shell.session().applySettings(outerSettings);
         }
     }
 
@@ -432,7 +434,9 @@ public final class CommandDispatcher implements CommandRunner {
         public int execute(CommandLine.ParseResult result) {
             CommandSpec root = result.commandSpec().root();
             RootCommand options = (RootCommand) root.userObject();
-            shell.applySettings(options.overrideWithGlobalOptions(shell.baseSettings()));
+            shell.session()
+                    .applySettings(
+                            options.overrideWithGlobalOptions(shell.session().baseSettings()));
             CommandLine.ParseResult last = lastCommandOf(result);
             if (options.isHelpRequested()) {
                 return HelpPrinter.showCommandHelp(shell, last.commandSpec());
@@ -459,11 +463,12 @@ public final class CommandDispatcher implements CommandRunner {
                 // HostResolver.
             }
             // A command that runs as a step of another one keeps the policy of the outer command.
-            if (row != null && shell.interruptPolicy() == InterruptPolicy.QUICK) {
-                shell.setInterruptPolicy(row.interruptPolicy());
+            if (row != null && shell.cancellation().interruptPolicy() == InterruptPolicy.QUICK) {
+                shell.cancellation().setInterruptPolicy(row.interruptPolicy());
             }
             if (last.hasMatchedOption(MAX_WAIT)) {
-                shell.setWaitDeadlineMs(shell.clock().nowNs() / 1_000_000 + last.matchedOptionValue(MAX_WAIT, 0L));
+                shell.session()
+                        .setWaitDeadlineMs(shell.clock().nowNs() / 1_000_000 + last.matchedOptionValue(MAX_WAIT, 0L));
             }
             return shell.console()
                     .runWithResultsOutside(fileArgumentsOf(last), () -> new CommandLine.RunLast().execute(result));
@@ -486,7 +491,7 @@ public final class CommandDispatcher implements CommandRunner {
         private void checkFormatAndStoreSupported(CommandSpec command, CommandTable.@Nullable CommandInfo row) {
             try {
                 if (row != null && row.rejectsRawFormat()) {
-                    shell.rejectRawFormat(row.name());
+                    shell.output().rejectRawFormat(row.name());
                 }
                 if (row != null && row.requiresBuiltInStore()) {
                     shell.requireBuiltInStore(row.name());

@@ -84,7 +84,7 @@ final class CompletionRequestHandler {
             // The line is usually incomplete. The options before the error have been parsed.
         }
         RootCommand options = tree.getCommand();
-        return options.overrideWithGlobalOptions(shell.baseSettings());
+        return options.overrideWithGlobalOptions(shell.session().baseSettings());
     }
 
     private static boolean isPrintable(String text) {

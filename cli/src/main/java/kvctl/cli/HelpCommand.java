@@ -110,7 +110,7 @@ final class HelpCommand implements Callable<Integer> {
                 String text = "The lesson '" + lesson.name() + "': " + lesson.title() + ". "
                         + lesson.takeaway().replace('\n', ' ');
                 shell.console().println(HelpPrinter.wrapForTerminal(shell, text.replace("?.", "?"), 2));
-                shell.console().println(shell.formatHint("To start it: kvctl lesson " + lesson.name()));
+                shell.console().println(shell.output().formatHint("To start it: kvctl lesson " + lesson.name()));
                 return true;
             }
         }

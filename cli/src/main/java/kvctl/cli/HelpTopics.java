@@ -173,7 +173,7 @@ final class HelpTopics {
             if (term.matches(lower) || term.matches(singular)) {
                 String text = term.name() + ": " + term.meaning().replace('`', '\'') + ".";
                 shell.console().println(HelpPrinter.wrapForTerminal(shell, text, 2));
-                shell.console().println(shell.formatHint("See also: kvctl " + term.command()));
+                shell.console().println(shell.output().formatHint("See also: kvctl " + term.command()));
                 return true;
             }
         }

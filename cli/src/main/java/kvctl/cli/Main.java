@@ -101,8 +101,11 @@ public final class Main {
 
             return new CommandDispatcher(shell).runFromSystemShell(args);
         }
-        shell.setBaseSettings(
-                isNodeRun ? shell.baseSettings() : shell.baseSettings().withoutAdminToken());
+        shell.session()
+                .setBaseSettings(
+                        isNodeRun
+                                ? shell.session().baseSettings()
+                                : shell.session().baseSettings().withoutAdminToken());
         return run(shell, fastPath);
     }
 

@@ -168,7 +168,7 @@ final class RootCommand implements Callable<Integer> {
                 base.output().pager() && !noPager,
                 quiet || base.isQuiet(),
                 debug || base.isDebug());
-        boolean isConfined = shell.isConfinedToCluster();
+        boolean isConfined = shell.session().isConfinedToCluster();
         return new GlobalSettings(
                 cluster == null || isConfined ? base.cluster() : cluster,
                 isConfined ? base.auth() : access,
@@ -201,7 +201,7 @@ final class RootCommand implements Callable<Integer> {
                     "kvctl -c NAME " + cluster);
         }
         // The global options given here apply to every command of the script or REPL session.
-        shell.setBaseSettings(shell.settings());
+        shell.session().setBaseSettings(shell.settings());
         boolean script = lines != null || files != null || keepGoing || echo || dryRun;
         if (!script && shell.console().isStdinTty() && shell.console().isStdoutTty()) {
             return Repl.run(shell, commands);

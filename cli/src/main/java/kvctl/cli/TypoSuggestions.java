@@ -34,14 +34,14 @@ final class TypoSuggestions {
             Shell shell, CommandSpec parent, String input, CommandSynonyms.@Nullable Advice advice) {
         String typed = normalizeFullWidth(input).toLowerCase(Locale.ROOT).replaceFirst("^[$%>#*\u2022]+", "");
         boolean isRoot = parent.parent() == null;
-        if (isRoot && shell.isRepl() && !typed.equals("set") && MetaCommands.NAMES.contains("\\" + typed)) {
+        if (isRoot && shell.session().isRepl() && !typed.equals("set") && MetaCommands.NAMES.contains("\\" + typed)) {
             return formatDidYouMean("\\" + typed);
         }
         if (advice != null) {
             return formatDidYouMean(advice.command());
         }
         List<String> candidates = new ArrayList<>(parent.subcommands().keySet());
-        if (isRoot && shell.isRepl()) {
+        if (isRoot && shell.session().isRepl()) {
             candidates.addAll(List.of("history", "clear"));
         }
         return formatDidYouMean(findClosestMatch(typed, candidates, name -> !isReadOnlyCommand(parent, isRoot, name)));

@@ -66,7 +66,8 @@ final class UsageErrorHandler
         RootCommand options = (RootCommand) command.getCommandSpec().root().userObject();
         // Apply the global options that were parsed before the error, so that -o json also applies to the error
         // message.
-        shell.applySettings(options.overrideWithGlobalOptions(shell.baseSettings()));
+        shell.session()
+                .applySettings(options.overrideWithGlobalOptions(shell.session().baseSettings()));
         if (options.isHelpRequested()) {
             return HelpPrinter.showCommandHelp(shell, command.getCommandSpec());
         }
@@ -138,8 +139,9 @@ final class UsageErrorHandler
         if (error instanceof UnmatchedArgumentException unmatched
                 && !unmatched.getUnmatched().isEmpty()) {
             String arg = unmatched.getUnmatched().get(0);
-            if (shell.scriptPosition() != null) {
-                shell.setScriptPosition(shell.scriptPosition().atArgument(arg));
+            if (shell.session().scriptPosition() != null) {
+                shell.session()
+                        .setScriptPosition(shell.session().scriptPosition().atArgument(arg));
             }
             if (OperatingSystem.IS_WINDOWS && arg.chars().anyMatch(Character::isISOControl)) {
                 return UserException.usage("'" + arg + "' has a control character.", Tokenizer.BACKSLASH_HINT);
@@ -274,8 +276,8 @@ final class UsageErrorHandler
      */
     private boolean looksLikeGlobExpansion(CommandLine command, List<String> args) {
         List<String> commandArgs = args.subList(args.indexOf(command.getCommandName()) + 1, args.size());
-        return shell.scriptPosition() == null
-                && !shell.isRepl()
+        return shell.session().scriptPosition() == null
+                && !shell.session().isRepl()
                 && hasPositionalParameter(command.getCommandSpec(), "PREFIX")
                 && commandArgs.stream().allMatch(each -> new File(each).exists());
     }

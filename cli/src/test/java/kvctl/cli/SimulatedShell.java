@@ -119,7 +119,7 @@ public final class SimulatedShell implements AutoCloseable {
 
     /** Makes the following commands behave as they do at the prompt of the REPL. */
     public void enterRepl() {
-        shell.enterReplMode();
+        shell.session().enterReplMode();
     }
 
     /** Returns what the running command has printed so far. */
@@ -140,7 +140,7 @@ public final class SimulatedShell implements AutoCloseable {
     }
 
     public DiagnosisText describeDiagnosis() {
-        return shell.describe(diagnose());
+        return shell.output().describe(diagnose());
     }
 
     public CommandResult run(String line) {
@@ -157,13 +157,13 @@ public final class SimulatedShell implements AutoCloseable {
     /** Runs a command, and cancels it as Ctrl-C in the REPL does if it is still running after the given virtual time. */
     public CommandResult runAndCancelAfter(long delayMs, String line) {
         CompletableFuture<Void> timer = new CompletableFuture<>();
-        CompletableFuture<Void> cancellation = timer.thenRun(shell::cancel);
+        CompletableFuture<Void> cancellation = timer.thenRun(shell.cancellation()::cancel);
         cluster.later(delayMs, () -> timer.complete(null));
         try {
             return run(line);
         } finally {
             cancellation.cancel(false);
-            shell.clearCancellation();
+            shell.cancellation().clear();
         }
     }
 

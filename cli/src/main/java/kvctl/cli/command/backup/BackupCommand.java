@@ -12,6 +12,7 @@ import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.output.AtomicOutputStream;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CancelledException;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
@@ -82,7 +83,7 @@ public final class BackupCommand implements Callable<Integer> {
             throw UserException.usage("A backup can't be shown on a terminal.", "kvctl backup FILE");
         }
         if (!piped) {
-            shell.rejectRawFormat("backup");
+            shell.output().rejectRawFormat("backup");
         }
         long startNs = System.nanoTime();
         connection = shell.connection();
@@ -109,13 +110,14 @@ public final class BackupCommand implements Callable<Integer> {
             throw withRecoveryHint(e, view, fromNodeIds);
         }
         long ms = (System.nanoTime() - startNs) / 1_000_000;
-        summary.warnings().forEach(shell::printWarning);
+        summary.warnings().forEach(shell.output()::printWarning);
         if (summary.isComplete()) {
             notifyNodesOfBackup(view);
         }
         if (piped) {
-            shell.printInfo(
-                    summary.keys() + " keys saved, " + ByteSizeFormat.format(bytes) + " in " + Durations.format(ms));
+            shell.output()
+                    .printInfo(summary.keys() + " keys saved, " + ByteSizeFormat.format(bytes) + " in "
+                            + Durations.format(ms));
         } else {
             printResult(summary, bytes, ms);
         }
@@ -136,8 +138,9 @@ public final class BackupCommand implements Callable<Integer> {
         if (existingBytes > 0 && (!summary.isComplete() || hasLostAllKeys)) {
             Path kept = PlatformFiles.findUnusedNumberedPath(existing);
             PlatformFiles.rename(existing, kept);
-            shell.printWarning("The previous " + file
-                    + " may have keys that this backup does not have, so it was renamed to " + kept + ".");
+            shell.output()
+                    .printWarning("The previous " + file
+                            + " may have keys that this backup does not have, so it was renamed to " + kept + ".");
         }
     }
 
@@ -155,7 +158,7 @@ public final class BackupCommand implements Callable<Integer> {
             columns.add(Column.ofInteger("missing_shards"));
             cells.add(missingShards);
         }
-        try (RowWriter rows = shell.openConfirmationRowWriter("backup", columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.output().openConfirmationRowWriter("backup", columns.toArray(Column[]::new))) {
             rows.writeRow(cells.toArray());
         }
     }
@@ -196,7 +199,7 @@ public final class BackupCommand implements Callable<Integer> {
         try {
             connection.sendAndAwait(
                     client -> view.queryEachNode(id -> client.admin().recordBackupAsync(id, NOTIFY_TIMEOUT)));
-        } catch (Shell.CancelledException e) {
+        } catch (CancelledException e) {
             // The file is already complete, so the backup has succeeded.
         }
     }

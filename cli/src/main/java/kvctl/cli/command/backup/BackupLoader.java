@@ -182,7 +182,7 @@ public final class BackupLoader {
         while (!window.canSend(batch.costBytes())) {
             awaitOldestBatch();
         }
-        shell.throwIfCancelled();
+        shell.cancellation().throwIfCancelled();
         submittedKeys += batch.rows.size();
         sentBatches.add(new SentBatch(shard, batch, requestRestore(shard, batch, null)));
         window.recordRequest(batch.costBytes(), shell.clock().nowNs());
@@ -197,17 +197,18 @@ public final class BackupLoader {
         try {
             recordRestored(
                     sent,
-                    shell.retry(
-                            RETRY_TIMEOUT_MS,
-                            RETRY_DELAY_MS,
-                            ClusterConnection::isRetryable,
-                            lastFailure -> connection.await(
-                                    lastFailure instanceof KvException e
-                                            ? requestRestore(
-                                                    sent.shard,
-                                                    sent.batch,
-                                                    e.requestId().orElse(null))
-                                            : sent.response)));
+                    shell.cancellation()
+                            .retry(
+                                    RETRY_TIMEOUT_MS,
+                                    RETRY_DELAY_MS,
+                                    ClusterConnection::isRetryable,
+                                    lastFailure -> connection.await(
+                                            lastFailure instanceof KvException e
+                                                    ? requestRestore(
+                                                            sent.shard,
+                                                            sent.batch,
+                                                            e.requestId().orElse(null))
+                                                    : sent.response)));
         } catch (KvException e) {
             countRemainingBatches();
             throw new UserException(

@@ -86,7 +86,7 @@ public final class BackupSaver {
     /** Writes the header and all shards, but not the end marker. */
     public void save(BackupWriter out) throws IOException {
         if (sources != null) {
-            sources.describeUnappliedEntries().forEach(shell::printWarning);
+            sources.describeUnappliedEntries().forEach(shell.output()::printWarning);
         }
         String cluster = connection.fetchShardMap().clusterId();
         long lifetimeId = connection.sendAndAwait(
@@ -114,10 +114,10 @@ public final class BackupSaver {
                 if (!e.code().retryable() || attempt == MAX_SHARD_ATTEMPTS) {
                     throw e;
                 } else if (e.code() == KvException.Code.CONFLICT) {
-                    shell.printInfo("Saving shard " + shard + " again. " + e.getMessage());
+                    shell.output().printInfo("Saving shard " + shard + " again. " + e.getMessage());
                 }
             }
-            shell.sleep(RETRY_DELAY_MS);
+            shell.cancellation().sleep(RETRY_DELAY_MS);
         }
     }
 
@@ -130,11 +130,12 @@ public final class BackupSaver {
      * an election.
      */
     private @Nullable Result openSnapshot(int shard) {
-        return shell.retry(
-                shell.settings().timeoutOrDefault(ClusterView.ELECTION_WAIT_MS),
-                RETRY_DELAY_MS,
-                ClusterConnection::isRetryable,
-                last -> tryOpenSnapshot(shard));
+        return shell.cancellation()
+                .retry(
+                        shell.settings().timeoutOrDefault(ClusterView.ELECTION_WAIT_MS),
+                        RETRY_DELAY_MS,
+                        ClusterConnection::isRetryable,
+                        last -> tryOpenSnapshot(shard));
     }
 
     private @Nullable Result tryOpenSnapshot(int shard) {
@@ -170,7 +171,7 @@ public final class BackupSaver {
                     "restart " + node + " with this release, or add --partial to save the other shards",
                     refusal);
         }
-        shell.printWarning(problem);
+        shell.output().printWarning(problem);
     }
 
     private CompletableFuture<Result> requestFirstPage(int shard) {

@@ -98,7 +98,7 @@ final class ReplicaCursor {
                     return false;
                 }
                 if (!isUnreachable) {
-                    shell.sleep(RETRY_DELAY_MS);
+                    shell.cancellation().sleep(RETRY_DELAY_MS);
                 }
             }
         }

@@ -13,6 +13,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.output.ShardRanges;
 import kvctl.cli.core.output.TemporaryFiles;
 import kvctl.cli.core.shell.CancellableInputStream;
+import kvctl.cli.core.shell.CancelledException;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
@@ -81,7 +82,8 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         try {
             Path input = isStream ? spoolToTempFile() : path;
             try {
-                BackupSummary summary = shell.callCancellably(() -> BackupSummary.verifyAndSummarize(input, file));
+                BackupSummary summary =
+                        shell.cancellation().callCancellably(() -> BackupSummary.verifyAndSummarize(input, file));
                 if (onlyCheck) {
                     printContents(summary);
                 } else {
@@ -92,24 +94,25 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                     TemporaryFiles.delete(input);
                 }
             }
-        } catch (Shell.CancelledException e) {
+        } catch (CancelledException e) {
             throw cancelledError(isStream, e);
         }
         return 0;
     }
 
     private void printContents(BackupSummary summary) {
-        summary.warnings().forEach(shell::printWarning);
+        summary.warnings().forEach(shell.output()::printWarning);
         BackupBlock.FileHeader header = summary.header();
-        try (RowWriter rows = shell.openSingleRowWriter(
-                "restore-check",
-                Column.ofText("cluster"),
-                Column.ofText("release"),
-                Column.ofText("saved"),
-                Column.ofInteger("shards"),
-                Column.ofInteger("keys"),
-                Column.ofText("incomplete"),
-                Column.ofText("missing"))) {
+        try (RowWriter rows = shell.output()
+                .openSingleRowWriter(
+                        "restore-check",
+                        Column.ofText("cluster"),
+                        Column.ofText("release"),
+                        Column.ofText("saved"),
+                        Column.ofInteger("shards"),
+                        Column.ofInteger("keys"),
+                        Column.ofText("incomplete"),
+                        Column.ofText("missing"))) {
             rows.writeRow(
                     header.cluster(),
                     header.release(),
@@ -135,17 +138,17 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         int shards = connection.shardMap().shardGroups().length;
         List<Object> cells =
                 new ArrayList<>(List.of(file, shards, restoredKeys, (System.nanoTime() - startNs) / 1_000_000));
-        summary.warnings().forEach(shell::printWarning);
+        summary.warnings().forEach(shell.output()::printWarning);
         if (!summary.missingShards().isEmpty()) {
             columns.add(Column.ofInteger("missing_shards"));
             cells.add(summary.missingShards().size());
         }
-        try (RowWriter rows = shell.openConfirmationRowWriter("restore", columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.output().openConfirmationRowWriter("restore", columns.toArray(Column[]::new))) {
             rows.writeRow(cells.toArray());
         }
     }
 
-    private UserException cancelledError(boolean isStream, Shell.CancelledException cause) {
+    private UserException cancelledError(boolean isStream, CancelledException cause) {
         String progress = loader == null ? null : loader.describeProgress();
         if (progress == null) {
             return new UserException(
@@ -170,7 +173,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
      */
     private Path spoolToTempFile() throws IOException {
         boolean isStdin = file.equals("-");
-        if (isStdin && shell.isStdinReservedForCommands()) {
+        if (isStdin && shell.session().isStdinReservedForCommands()) {
             throw UserException.usage(
                     "Standard input is already used for the commands, so it can't supply a backup, too.", null);
         }
@@ -181,7 +184,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                 OutputStream out = Files.newOutputStream(copy)) {
             in.transferTo(out);
             return copy;
-        } catch (Shell.CancelledException e) {
+        } catch (CancelledException e) {
             TemporaryFiles.delete(copy);
             throw e;
         } catch (IOException e) {

@@ -100,14 +100,15 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
         long totalKeys = connection.sendAndAwait(
                 client -> client.scan(new byte[0], new byte[0], Long.MAX_VALUE).count());
         KeyProgress progress = new KeyProgress(shell, "compared");
-        try (RowWriter rows = shell.openRowWriter(
-                "cluster-verify",
-                Column.ofText("group"),
-                Column.ofInteger("shard"),
-                Column.ofKeyOrValue("key"),
-                Column.ofText("node"),
-                Column.ofInteger("version"),
-                Column.ofByteSize("value_bytes", "VALUE"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "cluster-verify",
+                        Column.ofText("group"),
+                        Column.ofInteger("shard"),
+                        Column.ofKeyOrValue("key"),
+                        Column.ofText("node"),
+                        Column.ofInteger("version"),
+                        Column.ofByteSize("value_bytes", "VALUE"))) {
             for (int shard = 0; shard < map.shardGroups().length; shard++) {
                 ShardMap.Group group = map.group(map.shardGroups()[shard]);
                 if (map.shardGroups()[shard] != ShardMap.NO_GROUP) {
@@ -118,8 +119,9 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
             rows.writeTrailingField("differences", differences);
         }
         requireEqualReplicas(wait);
-        shell.printInfo("All replicas are equal: " + Words.formatCount(keys, "key") + ", compared in "
-                + Durations.format((System.nanoTime() - startNs) / 1_000_000) + ".");
+        shell.output()
+                .printInfo("All replicas are equal: " + Words.formatCount(keys, "key") + ", compared in "
+                        + Durations.format((System.nanoTime() - startNs) / 1_000_000) + ".");
         return 0;
     }
 

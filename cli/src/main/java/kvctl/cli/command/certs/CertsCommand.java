@@ -424,13 +424,13 @@ final class CertsCommand implements Callable<Integer> {
                 }
             }
         }
-        try (RowWriter rows = shell.openRowWriter(
-                "certificates", Column.ofText("made"), Column.ofText("hosts"), Column.ofText("ends"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter("certificates", Column.ofText("made"), Column.ofText("hosts"), Column.ofText("ends"))) {
             written.forEach(name -> rows.writeRow(name, hosts.getOrDefault(name, List.of()), expiries.remove(name)));
             rows.writeTrailingField("folder", certsDir.toString());
         }
-        expiries.forEach(
-                (name, day) -> shell.printInfo("kept  " + name + ".pem, valid until " + day.replace(" ", " and ")));
+        expiries.forEach((name, day) ->
+                shell.output().printInfo("kept  " + name + ".pem, valid until " + day.replace(" ", " and ")));
     }
 
     private Topology readTopology() {
@@ -467,8 +467,9 @@ final class CertsCommand implements Callable<Integer> {
     private Map<String, List<String>> hostNamesByCertificate(Topology topology, List<Topology.Node> nodes) {
         topology.service().names().stream()
                 .filter(name -> !CertificateGenerator.isValidHost(name))
-                .forEach(name -> shell.printInfo(
-                        "'" + name + "' is left out, because it is not a valid host name for a certificate."));
+                .forEach(name -> shell.output()
+                        .printInfo(
+                                "'" + name + "' is left out, because it is not a valid host name for a certificate."));
         Map<String, List<String>> hosts = new LinkedHashMap<>();
         nodes.forEach(node -> hosts.put(node.name(), NodeCertificates.subjectAltNames(topology, node)));
         hosts.put(Tls.CLIENT, List.of());
@@ -478,40 +479,44 @@ final class CertsCommand implements Callable<Integer> {
     private void printCopyInstructions() {
         String copy = "next  copy the new files to the nodes and clients that need them";
         if (days == null) {
-            shell.printInfo(copy + ", and restart those nodes one by one");
+            shell.output().printInfo(copy + ", and restart those nodes one by one");
         } else {
-            shell.printInfo(copy + "; a node takes them up");
-            shell.printInfo("      within seconds, but needs a restart under systemd");
+            shell.output().printInfo(copy + "; a node takes them up");
+            shell.output().printInfo("      within seconds, but needs a restart under systemd");
         }
     }
 
     private void printNextRotationStep(String option, @Nullable RotationStep done, String forNodes, String forClients) {
         if (done != null) {
-            shell.printInfo("next  copy " + forNodes + " to the nodes, and restart the nodes one by one");
-            shell.printInfo("      give all clients " + forClients);
+            shell.output().printInfo("next  copy " + forNodes + " to the nodes, and restart the nodes one by one");
+            shell.output().printInfo("      give all clients " + forClients);
         }
         if (done == RotationStep.ADD || done == RotationStep.SWITCH) {
-            shell.printInfo("      only then: "
-                    + formatRotationCommand(
-                            option, done == RotationStep.ADD ? RotationStep.SWITCH : RotationStep.DROP));
+            shell.output()
+                    .printInfo("      only then: "
+                            + formatRotationCommand(
+                                    option, done == RotationStep.ADD ? RotationStep.SWITCH : RotationStep.DROP));
         }
     }
 
     private void printSetupInstructions(Topology.Service service, String relativeDir) {
         if (service.tls().isEmpty() || service.tokens().isEmpty()) {
-            shell.printInfo("next  add these lines to " + file + ", unless 'topology export' wrote it:");
-            shell.printInfo("        tls: " + relativeDir);
-            shell.printInfo("        tokens: " + relativeDir);
-            shell.printInfo("      if the cluster is running on this machine, apply them:");
-            shell.printInfo(
-                    "        kvctl cluster up -f " + CliText.quoteForShell(List.of(file.toString())) + " --apply");
+            shell.output().printInfo("next  add these lines to " + file + ", unless 'topology export' wrote it:");
+            shell.output().printInfo("        tls: " + relativeDir);
+            shell.output().printInfo("        tokens: " + relativeDir);
+            shell.output().printInfo("      if the cluster is running on this machine, apply them:");
+            shell.output()
+                    .printInfo("        kvctl cluster up -f " + CliText.quoteForShell(List.of(file.toString()))
+                            + " --apply");
         } else {
-            shell.printInfo("next  start the nodes");
+            shell.output().printInfo("next  start the nodes");
         }
-        shell.printInfo("      a node on another machine needs ca.pem, its own certificate and key, and the tokens");
-        shell.printInfo("      clients on other machines need ca.pem and a token:");
-        shell.printInfo("        kvctl -c HOST:PORT --tls "
-                + CliText.quoteForHint(String.valueOf(certsDir.getFileName())) + " --token-file "
-                + CliText.quoteForHint(certsDir.getFileName() + "/" + NodeFiles.DATA_TOKEN_FILE) + " status");
+        shell.output()
+                .printInfo("      a node on another machine needs ca.pem, its own certificate and key, and the tokens");
+        shell.output().printInfo("      clients on other machines need ca.pem and a token:");
+        shell.output()
+                .printInfo("        kvctl -c HOST:PORT --tls "
+                        + CliText.quoteForHint(String.valueOf(certsDir.getFileName())) + " --token-file "
+                        + CliText.quoteForHint(certsDir.getFileName() + "/" + NodeFiles.DATA_TOKEN_FILE) + " status");
     }
 }

@@ -122,8 +122,9 @@ public final class NodeCertificates {
             if (!missing.isEmpty() && generator.canSign()) {
                 outdated.put(node.name(), subjectAltNames(topology, node));
             } else if (!missing.isEmpty()) {
-                shell.printInfo(node.name() + ".pem is not valid for " + String.join(", ", missing)
-                        + ". To reissue it, run " + certsCommand + " on the machine that has ca-key.pem.");
+                shell.output()
+                        .printInfo(node.name() + ".pem is not valid for " + String.join(", ", missing)
+                                + ". To reissue it, run " + certsCommand + " on the machine that has ca-key.pem.");
             }
         }
         return outdated.isEmpty() ? List.of() : generator.renewCertificates(outdated);
@@ -148,7 +149,7 @@ public final class NodeCertificates {
             issued.addAll(generator.createMissingCertificates(hosts));
         }
         if (!issued.isEmpty()) {
-            shell.printInfo("Issued certificates for " + String.join(", ", issued) + " in " + directory + ".");
+            shell.output().printInfo("Issued certificates for " + String.join(", ", issued) + " in " + directory + ".");
         }
     }
 
@@ -183,7 +184,7 @@ public final class NodeCertificates {
                         && generator.isGenerated(node.name())
                         && NodeSecurityCheck.findCertificateProblem(topology, node) != null) {
             generator.renewCertificates(Map.of(node.name(), subjectAltNames(topology, node)));
-            shell.printInfo("Issued the certificate " + certificate + ".");
+            shell.output().printInfo("Issued the certificate " + certificate + ".");
         } else {
             addMissingNames(shell, generator, topology, List.of(node), CertsHint.command(dir, null));
         }

@@ -48,7 +48,7 @@ final class CheckpointDeleteCommand implements Callable<Integer> {
         }
         return ClusterLock.withLock(shell, dir, () -> {
             checkpoint.delete();
-            shell.printInfo("Checkpoint '" + name + "' was deleted.");
+            shell.output().printInfo("Checkpoint '" + name + "' was deleted.");
             return 0;
         });
     }

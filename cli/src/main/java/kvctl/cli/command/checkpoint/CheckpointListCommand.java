@@ -39,22 +39,25 @@ final class CheckpointListCommand implements Callable<Integer> {
     public Integer call() {
         ClusterDir dir = shell.selection().localCluster();
         List<Checkpoint> all = Checkpoint.listAll(dir);
-        try (RowWriter rows = shell.openRowWriter(
-                "checkpoint-list",
-                Column.ofText("checkpoint"),
-                Column.ofText("saved"),
-                Column.ofByteSize("size_bytes", "SIZE"),
-                Column.ofText("running"),
-                Column.ofText("paused"),
-                Column.ofText("down"),
-                Column.ofText("leaders"),
-                Column.ofText("faults"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "checkpoint-list",
+                        Column.ofText("checkpoint"),
+                        Column.ofText("saved"),
+                        Column.ofByteSize("size_bytes", "SIZE"),
+                        Column.ofText("running"),
+                        Column.ofText("paused"),
+                        Column.ofText("down"),
+                        Column.ofText("leaders"),
+                        Column.ofText("faults"))) {
             for (Checkpoint checkpoint : all) {
                 printCheckpoint(checkpoint, rows);
             }
         }
         if (all.isEmpty()) {
-            shell.printInfo("Cluster '" + dir.name() + "' has no checkpoints; kvctl checkpoint save NAME creates one.");
+            shell.output()
+                    .printInfo(
+                            "Cluster '" + dir.name() + "' has no checkpoints; kvctl checkpoint save NAME creates one.");
         }
         return 0;
     }

@@ -85,12 +85,13 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
             restore(dir, checkpoint, manifest, waitMs);
             return null;
         });
-        try (RowWriter rows = shell.openConfirmationRowWriter(
-                "checkpoint-restore",
-                Column.ofText("checkpoint"),
-                Column.ofText("saved"),
-                Column.ofInteger("nodes"),
-                Column.ofDurationMs("took_ms", "TIME"))) {
+        try (RowWriter rows = shell.output()
+                .openConfirmationRowWriter(
+                        "checkpoint-restore",
+                        Column.ofText("checkpoint"),
+                        Column.ofText("saved"),
+                        Column.ofInteger("nodes"),
+                        Column.ofDurationMs("took_ms", "TIME"))) {
             rows.writeRow(name, saved, manifest.states().size(), (System.nanoTime() - startNs) / 1_000_000);
         }
         return 0;
@@ -103,7 +104,8 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
         ShardMap latestMap =
                 processes.pollRunningNodes(shell.settings().requestTimeoutMs()).map();
         CheckpointSaveCommand.requireAllNodesLocal(dir, latestMap);
-        try (CheckpointRestore swap = new CheckpointRestore(checkpoint, topology, () -> shell.sleep(0))) {
+        try (CheckpointRestore swap = new CheckpointRestore(
+                checkpoint, topology, () -> shell.cancellation().sleep(0))) {
             killNodesAndSwapFiles(dir, swap);
         }
         if (dir.launch().isEmpty()) {

@@ -120,8 +120,8 @@ final class CheckpointRestorer {
 
     private void startNodes(List<Topology.Node> nodes) throws IOException {
         NodeStartupCoordinator boot = processes.launchWithoutWaiting(nodes, progress);
-        if (!boot.awaitAllNodesResponding(progress.elapsedMs() + waitMs, shell::isCancelled)) {
-            shell.sleep(0); // The command was cancelled, so sleep(0) throws the cancellation exception.
+        if (!boot.awaitAllNodesResponding(progress.elapsedMs() + waitMs, shell.cancellation()::isCancelled)) {
+            shell.cancellation().sleep(0); // The command was cancelled, so sleep(0) throws the cancellation exception.
         }
         started.addAll(nodes);
     }

@@ -100,7 +100,8 @@ final class CheckpointSaveCommand implements Callable<Integer> {
         Launch launch = dir.launch().orElse(Launch.PLAIN);
         CheckpointManifest manifest;
         long pausedMs;
-        try (CheckpointStagingDir staging = new CheckpointStagingDir(dir, () -> shell.sleep(0))) {
+        try (CheckpointStagingDir staging =
+                new CheckpointStagingDir(dir, () -> shell.cancellation().sleep(0))) {
             staging.copyNodeFiles(nodes);
             long savedMs = System.currentTimeMillis();
             try (ProcessFreezer freezer = new ProcessFreezer(nodeProcesses(dir, running), topology.program() != null)) {
@@ -110,20 +111,22 @@ final class CheckpointSaveCommand implements Callable<Integer> {
             manifest = new CheckpointManifest(savedMs, staging.sizeBytes(), launch, states, leaders, faults);
             staging.commitAsCheckpoint(checkpoint, topology, manifest);
         }
-        try (RowWriter rows = shell.openConfirmationRowWriter(
-                "checkpoint-save",
-                Column.ofText("checkpoint"),
-                Column.ofText("saved"),
-                Column.ofByteSize("size_bytes", "SIZE"),
-                Column.ofDurationMs("stood_ms", "PAUSED FOR"),
-                Column.ofDurationMs("took_ms", "TIME"))) {
+        try (RowWriter rows = shell.output()
+                .openConfirmationRowWriter(
+                        "checkpoint-save",
+                        Column.ofText("checkpoint"),
+                        Column.ofText("saved"),
+                        Column.ofByteSize("size_bytes", "SIZE"),
+                        Column.ofDurationMs("stood_ms", "PAUSED FOR"),
+                        Column.ofDurationMs("took_ms", "TIME"))) {
             long tookMs = (System.nanoTime() - startNs) / 1_000_000;
             rows.writeRow(
                     name, Instant.ofEpochMilli(manifest.savedMs()).toString(), manifest.bytes(), pausedMs, tookMs);
         }
         if (!running.isEmpty()) {
-            shell.printInfo("Clients waited " + Durations.format(pausedMs) + ". kvctl checkpoint restore " + name
-                    + " returns to this state.");
+            shell.output()
+                    .printInfo("Clients waited " + Durations.format(pausedMs) + ". kvctl checkpoint restore " + name
+                            + " returns to this state.");
         }
         return 0;
     }
@@ -200,10 +203,12 @@ final class CheckpointSaveCommand implements Callable<Integer> {
     private void warnAboutUnsavedState(Map<String, State> states, Survey survey) {
         states.forEach((node, state) -> {
             if (state == State.PAUSED) {
-                shell.printInfo(node + " is paused and can't be queried: its disk and clock faults are not saved.");
+                shell.output()
+                        .printInfo(node + " is paused and can't be queried: its disk and clock faults are not saved.");
             } else if (state == State.RUNNING && !survey.answers().containsKey(node)) {
-                shell.printInfo(
-                        node + " does not respond: its leaderships and its disk and clock faults are not saved.");
+                shell.output()
+                        .printInfo(node
+                                + " does not respond: its leaderships and its disk and clock faults are not saved.");
             }
         });
     }

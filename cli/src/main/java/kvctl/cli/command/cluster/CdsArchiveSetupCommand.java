@@ -37,7 +37,7 @@ final class CdsArchiveSetupCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         CdsArchive archive = new CdsArchive(shell.console().env(), NodeJar.current());
         try {
-            shell.callInterruptibly(() -> {
+            shell.cancellation().callInterruptibly(() -> {
                 archive.build();
                 return archive;
             });
@@ -49,7 +49,7 @@ final class CdsArchiveSetupCommand implements Callable<Integer> {
                     e);
         }
         try (RowWriter rows =
-                shell.openRowWriter("setup", Column.ofText("file"), Column.ofByteSize("size_bytes", "SIZE"))) {
+                shell.output().openRowWriter("setup", Column.ofText("file"), Column.ofByteSize("size_bytes", "SIZE"))) {
             for (Path file : List.of(
                     archive.nodeArchivePath(), archive.cliArchivePath(), archive.singleKeyCommandArchivePath())) {
                 rows.writeRow(file.toString(), Files.size(file));

@@ -117,7 +117,7 @@ final class ClusterCleanCommand implements Callable<Integer> {
     private boolean lockIfIdle(ClusterDir dir, Map<Path, ClusterLock> locks) throws IOException {
         Optional<ForeignLaunch> foreign = ForeignLaunch.find(dir);
         if (foreign.isPresent()) {
-            shell.printInfo(foreign.get().message() + " It is left unchanged.");
+            shell.output().printInfo(foreign.get().message() + " It is left unchanged.");
             return false;
         }
         if (!Files.isWritable(dir.root()) && Files.exists(dir.root())) {
@@ -126,7 +126,8 @@ final class ClusterCleanCommand implements Callable<Integer> {
         Optional<ClusterLock> lock = ClusterLock.tryAcquire(dir);
         lock.ifPresentOrElse(
                 acquired -> locks.put(dir.root(), acquired),
-                () -> shell.printInfo("Another command is changing cluster '" + dir.name() + "', so it is skipped."));
+                () -> shell.output()
+                        .printInfo("Another command is changing cluster '" + dir.name() + "', so it is skipped."));
         return lock.isPresent();
     }
 
@@ -138,8 +139,9 @@ final class ClusterCleanCommand implements Callable<Integer> {
                     "Not confirmed: nothing was removed.",
                     "kvctl cluster clean --dry-run lists the leftovers; --yes removes them without asking");
         }
-        try (RowWriter rows = shell.openRowWriter(
-                "cluster-clean", Column.ofText("what"), Column.ofText("where"), Column.ofBoolean("cleaned"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "cluster-clean", Column.ofText("what"), Column.ofText("where"), Column.ofBoolean("cleaned"))) {
             for (LeftoverResource leftover : leftovers) {
                 if (!dryRun) {
                     leftover.cleanup().run();
@@ -148,7 +150,7 @@ final class ClusterCleanCommand implements Callable<Integer> {
             }
         }
         if (leftovers.isEmpty()) {
-            shell.printInfo("There is nothing to clean.");
+            shell.output().printInfo("There is nothing to clean.");
         }
     }
 

@@ -92,14 +92,15 @@ public final class ClusterDownCommand implements Callable<Integer> {
         }
         Optional<ClusterDir> before = CurrentCluster.resolve(shell);
         int code = 0;
-        try (RowWriter rows = shell.openRowWriter(
-                "cluster-down",
-                Column.ofText("cluster"),
-                Column.ofInteger("stopped"),
-                Column.ofInteger("killed"),
-                Column.ofBoolean("purged"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "cluster-down",
+                        Column.ofText("cluster"),
+                        Column.ofInteger("stopped"),
+                        Column.ofInteger("killed"),
+                        Column.ofBoolean("purged"))) {
             for (ClusterDir dir : dirs) {
-                shell.throwIfCancelled();
+                shell.cancellation().throwIfCancelled();
                 try {
                     if (force && ForeignLaunch.find(dir).isPresent()) {
                         dir.forgetLaunch();
@@ -115,8 +116,10 @@ public final class ClusterDownCommand implements Callable<Integer> {
                 }
             }
         }
-        if (!purge && !all && shell.isTableOutput()) {
-            shell.printInfo("The data is kept. kvctl cluster up " + dirs.get(0).name() + " starts the cluster again.");
+        if (!purge && !all && shell.output().isTableOutput()) {
+            shell.output()
+                    .printInfo(
+                            "The data is kept. kvctl cluster up " + dirs.get(0).name() + " starts the cluster again.");
         }
         CurrentCluster.reportChange(shell, before, CurrentCluster.resolve(shell));
         buildCdsArchives(shell);

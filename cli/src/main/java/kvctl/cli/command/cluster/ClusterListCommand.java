@@ -37,19 +37,20 @@ final class ClusterListCommand implements Callable<Integer> {
         ClusterDir current = CurrentCluster.resolve(shell).orElse(null);
         List<ClusterDir> clusters =
                 ClusterDir.all(home).stream().filter(ClusterDir::exists).toList();
-        try (RowWriter rows = shell.openRowWriter(
-                "cluster-list",
-                Column.ofText("current").withHeading(""),
-                Column.ofText("cluster"),
-                Column.ofInteger("nodes"),
-                Column.ofInteger("running"),
-                Column.ofText("mode"),
-                Column.ofText("started"),
-                Column.ofText("dir"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "cluster-list",
+                        Column.ofText("current").withHeading(""),
+                        Column.ofText("cluster"),
+                        Column.ofInteger("nodes"),
+                        Column.ofInteger("running"),
+                        Column.ofText("mode"),
+                        Column.ofText("started"),
+                        Column.ofText("dir"))) {
             clusters.forEach(dir -> printCluster(dir, dir.equals(current), rows));
         }
-        if (clusters.isEmpty() && shell.isTableOutput()) {
-            shell.printInfo("There are no clusters. To start one: kvctl cluster up");
+        if (clusters.isEmpty() && shell.output().isTableOutput()) {
+            shell.output().printInfo("There are no clusters. To start one: kvctl cluster up");
         }
         return 0;
     }
@@ -61,7 +62,7 @@ final class ClusterListCommand implements Callable<Integer> {
                     endpoints.nodes().stream().map(Endpoints.Node::name).toList();
             int running = new NodeProcessManager(dir).filterAlive(names).size();
             Optional<ForeignLaunch> foreign = ForeignLaunch.find(dir);
-            foreign.ifPresent(launch -> shell.printInfo(launch.message()));
+            foreign.ifPresent(launch -> shell.output().printInfo(launch.message()));
             String mode = running == 0
                     ? foreign.isPresent() ? "elsewhere" : "down"
                     : dir.launch().flatMap(Launch::launcher).isPresent() ? "foreground" : "detached";

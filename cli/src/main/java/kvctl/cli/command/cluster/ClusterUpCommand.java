@@ -200,7 +200,7 @@ final class ClusterUpCommand implements Callable<Integer> {
         if (file != null && plan.existing() && plan.dir().running()) {
             checkSettingsAreInEffect(plan.dir());
         }
-        plan.topology().warnings().forEach(shell::printInfo);
+        plan.topology().warnings().forEach(shell.output()::printInfo);
         try (PortReservation ports = new PortReservation()) {
             return dryRun ? printPlan(reservePorts(home, plan, ports)) : start(home, plan, ports, waitMs);
         }
@@ -223,8 +223,9 @@ final class ClusterUpCommand implements Callable<Integer> {
                         .toRealPath()
                         .getParent()
                         .equals(file.toRealPath().getParent())) {
-            shell.printWarning("Cluster '" + dir.name() + "' already exists, with the data that it got under "
-                    + earlier.file() + ". To start a separate cluster, add --name NAME and --base-port auto.");
+            shell.output()
+                    .printWarning("Cluster '" + dir.name() + "' already exists, with the data that it got under "
+                            + earlier.file() + ". To start a separate cluster, add --name NAME and --base-port auto.");
         }
     }
 
@@ -322,10 +323,10 @@ final class ClusterUpCommand implements Callable<Integer> {
         if (detach) {
             return code;
         }
-        if (shell.isRepl() || shouldOpenRepl()) {
-            shell.printInfo("The nodes stop when you leave the REPL; --detach leaves them running.");
+        if (shell.session().isRepl() || shouldOpenRepl()) {
+            shell.output().printInfo("The nodes stop when you leave the REPL; --detach leaves them running.");
         }
-        if (shell.isRepl()) {
+        if (shell.session().isRepl()) {
             shell.console().setImpliedOption("--detach");
             return code;
         }
@@ -348,7 +349,7 @@ final class ClusterUpCommand implements Callable<Integer> {
         if (!apply) {
             throw diff.applyOptionRequiredError();
         }
-        shell.setApplyingTopology(true);
+        shell.session().setApplyingTopology(true);
         try {
             int code = diff.apply(shell, commands, waitMs);
             if (code == 0) {
@@ -361,7 +362,7 @@ final class ClusterUpCommand implements Callable<Integer> {
             }
             return code;
         } finally {
-            shell.setApplyingTopology(false);
+            shell.session().setApplyingTopology(false);
         }
     }
 
@@ -371,10 +372,10 @@ final class ClusterUpCommand implements Callable<Integer> {
         }
         DomainLossWarning warning = new DomainLossWarning(map);
         map.groups().forEach(group -> warning.addGroup(group.name(), List.of(), group.nodeIds()));
-        warning.lines().forEach(shell::printInfo);
+        warning.lines().forEach(shell.output()::printInfo);
         IdleNodes idle = IdleNodes.of(map);
         if (!idle.names().isEmpty()) {
-            idle.format("kvctl" + formatClusterOption(dir)).forEach(shell::printInfo);
+            idle.format("kvctl" + formatClusterOption(dir)).forEach(shell.output()::printInfo);
         }
     }
 
@@ -469,8 +470,9 @@ final class ClusterUpCommand implements Callable<Integer> {
         requestedPlan.checkPortsAndDataDirsAvailable(launch, file, hintForTakenPort(requestedPlan));
         Program program = requestedPlan.topology().program();
         if (program != null) {
-            shell.printInfo("Starting '" + program.command() + "' in " + program.folder()
-                    + ". It runs with your privileges: kvctl does not sandbox it.");
+            shell.output()
+                    .printInfo("Starting '" + program.command() + "' in " + program.folder()
+                            + ". It runs with your privileges: kvctl does not sandbox it.");
         }
         Topology topology = LocalNodeProcesses.resetStoppedInMemoryCluster(
                 shell,
@@ -505,7 +507,7 @@ final class ClusterUpCommand implements Callable<Integer> {
                 manager.stopProgramHost();
                 plan.dir().forgetLaunch();
                 if (stop.isStopRequested()) {
-                    shell.printInfo("Interrupted. " + ALL_STOPPED_MESSAGE);
+                    shell.output().printInfo("Interrupted. " + ALL_STOPPED_MESSAGE);
                 }
             }
             killNodesOnAbort = !detach; // From here on, a forced exit of this command must not kill detached nodes.
@@ -538,7 +540,7 @@ final class ClusterUpCommand implements Callable<Integer> {
                 .orElse(false);
         if (allAlive && detach && detached && plan.matchesStoredTopology()) {
             String restartHint = plan.topology().program() == null ? "" : " kvctl restart all restarts its program.";
-            shell.printInfo("Cluster '" + plan.dir().name() + "' is already running." + restartHint);
+            shell.output().printInfo("Cluster '" + plan.dir().name() + "' is already running." + restartHint);
             return true;
         }
         String hint = plan.nodeNames().stream()
@@ -574,15 +576,16 @@ final class ClusterUpCommand implements Callable<Integer> {
         if (readyMs > 0) {
             String shards =
                     ", " + Words.formatCount(groups, "group") + ", " + Words.formatCount(topology.shards(), "shard");
-            shell.printInfo(String.format(
-                    "Cluster '%s' is up: %s%s, ready in %s.",
-                    dir.name(),
-                    Words.formatCount(topology.present().size(), "node"),
-                    topology.program() == null ? shards : "",
-                    Durations.format(readyMs)));
+            shell.output()
+                    .printInfo(String.format(
+                            "Cluster '%s' is up: %s%s, ready in %s.",
+                            dir.name(),
+                            Words.formatCount(topology.present().size(), "node"),
+                            topology.program() == null ? shards : "",
+                            Durations.format(readyMs)));
         }
-        try (RowWriter rows = shell.openRowWriter(
-                "cluster-up", Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter("cluster-up", Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid"))) {
             for (Topology.Node node : topology.present()) {
                 rows.writeRow(node.name(), node.address(), manager.pid(node.name()));
             }
@@ -590,18 +593,20 @@ final class ClusterUpCommand implements Callable<Integer> {
             rows.writeTrailingField("data_dir", dir.root().toString());
             rows.writeTrailingField("ready_ms", readyMs);
         }
-        shell.printInfo("data  " + dir.dataDir("NODE"));
-        shell.printInfo("logs  " + NodeLauncher.logFile(dir, "NODE"));
+        shell.output().printInfo("data  " + dir.dataDir("NODE"));
+        shell.output().printInfo("logs  " + NodeLauncher.logFile(dir, "NODE"));
         String option = formatClusterOption(dir);
         // Many external programs accept only numbers as keys and values.
-        shell.printInfo("next  kvctl" + option + (topology.program() == null ? " put city Delhi" : " put 1 2"));
-        shell.printInfo("      kvctl" + option + " ui");
-        shell.printInfo(
-                topology.program() == null
-                        ? "      kvctl" + option + " status"
-                        : "      kvctl" + option + " check run --nemesis "
-                                + (topology.program().keepsData() ? "kill," : "") + "partition");
-        shell.printInfo("      kvctl cluster down " + dir.name());
+        shell.output()
+                .printInfo("next  kvctl" + option + (topology.program() == null ? " put city Delhi" : " put 1 2"));
+        shell.output().printInfo("      kvctl" + option + " ui");
+        shell.output()
+                .printInfo(
+                        topology.program() == null
+                                ? "      kvctl" + option + " status"
+                                : "      kvctl" + option + " check run --nemesis "
+                                        + (topology.program().keepsData() ? "kill," : "") + "partition");
+        shell.output().printInfo("      kvctl cluster down " + dir.name());
         ExternalProgramDiagnostic.readOnePerKind(ProgramHostDir.forCluster(dir), 0)
                 .forEach(diagnostic -> shell.console().printErr(diagnostic.text()));
     }
@@ -609,13 +614,14 @@ final class ClusterUpCommand implements Callable<Integer> {
     private int printPlan(ClusterStartPlan plan) {
         NodeLauncher launcher = createNodeLauncher(
                 plan, new Launch(Optional.empty(), createLaunchOptions().jvmArgs(), insecure));
-        try (RowWriter rows = shell.openRowWriter(
-                "cluster-plan",
-                Column.ofText("node"),
-                Column.ofText("addr"),
-                Column.ofText("groups"),
-                Column.ofText("data_dir"),
-                Column.ofText("command"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "cluster-plan",
+                        Column.ofText("node"),
+                        Column.ofText("addr"),
+                        Column.ofText("groups"),
+                        Column.ofText("data_dir"),
+                        Column.ofText("command"))) {
             for (Topology.Node node : plan.topology().present()) {
                 rows.writeRow(
                         node.name(),

@@ -35,22 +35,26 @@ final class ClusterUseCommand implements Callable<Integer> {
         ClusterDir dir = ClusterDir.known(KvctlHome.locate(shell.console().env()), name);
         dir.choose();
         shell.selection().pin(dir);
-        if (shell.isRepl()) {
-            shell.setBaseSettings(shell.baseSettings().withCluster(name));
+        if (shell.session().isRepl()) {
+            shell.session().setBaseSettings(shell.session().baseSettings().withCluster(name));
         }
-        String scriptCluster = shell.baseSettings().cluster();
+        String scriptCluster = shell.session().baseSettings().cluster();
         if (scriptCluster == null) {
             // A co-location with a node of the previous cluster must end.
             shell.selection().disconnect();
         }
-        shell.printInfo("Commands without -c now go to '" + name + "'."
-                + (dir.running() ? "" : " It is not running; kvctl cluster up " + name + " starts it."));
+        shell.output()
+                .printInfo("Commands without -c now go to '" + name + "'."
+                        + (dir.running() ? "" : " It is not running; kvctl cluster up " + name + " starts it."));
         String envCluster = shell.console().env().getOrDefault("KVCTL_CLUSTER", "");
-        if (!shell.isRepl() && !envCluster.isEmpty() && !envCluster.equals(name)) {
-            shell.printInfo("In this shell they still go to '" + envCluster + "', because KVCTL_CLUSTER is set.");
+        if (!shell.session().isRepl() && !envCluster.isEmpty() && !envCluster.equals(name)) {
+            shell.output()
+                    .printInfo("In this shell they still go to '" + envCluster + "', because KVCTL_CLUSTER is set.");
         } else if (scriptCluster != null && !scriptCluster.equals(name)) {
-            shell.printInfo("In this script they still go to '" + scriptCluster
-                    + "', which the script named or started; -c " + name + " sends a command to the chosen cluster.");
+            shell.output()
+                    .printInfo("In this script they still go to '" + scriptCluster
+                            + "', which the script named or started; -c " + name
+                            + " sends a command to the chosen cluster.");
         }
         return 0;
     }

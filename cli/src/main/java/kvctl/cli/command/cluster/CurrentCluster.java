@@ -18,8 +18,8 @@ final class CurrentCluster {
      */
     static Optional<ClusterDir> resolve(Shell shell) {
         Path home = KvctlHome.locate(shell.console().env());
-        String named = shell.baseSettings().cluster();
-        String selected = named == null && shell.scriptPosition() != null
+        String named = shell.session().baseSettings().cluster();
+        String selected = named == null && shell.session().scriptPosition() != null
                 ? shell.selection().pinnedName()
                 : named;
         try {
@@ -49,15 +49,15 @@ final class CurrentCluster {
     static void selectStarted(Shell shell, ClusterDir dir) throws IOException {
         ClusterDir.chooseNone(KvctlHome.locate(shell.console().env()));
         shell.selection().pin(dir);
-        if (shell.isRepl()) {
-            shell.setBaseSettings(shell.baseSettings().withCluster(dir.name()));
+        if (shell.session().isRepl()) {
+            shell.session().setBaseSettings(shell.session().baseSettings().withCluster(dir.name()));
         }
     }
 
     /** Reports the selection, and applies it to the rest of a script even if {@code KVCTL_CLUSTER} names another cluster. */
     static void finishSelection(Shell shell, Optional<ClusterDir> before, ClusterDir dir) {
         reportChange(shell, before, resolve(shell));
-        shell.setBaseSettings(shell.baseSettings().withCluster(dir.name()));
+        shell.session().setBaseSettings(shell.session().baseSettings().withCluster(dir.name()));
     }
 
     /**
@@ -74,12 +74,14 @@ final class CurrentCluster {
         String old = before.get().name();
         String message = "Commands without -c now go to '" + now.get().name() + "'";
         if (!before.get().exists()) {
-            shell.printInfo(message + ".");
+            shell.output().printInfo(message + ".");
         } else if (before.get().running()) {
-            shell.printInfo(message + ", no longer to '" + old + "'; kvctl cluster use " + old + " switches back.");
+            shell.output()
+                    .printInfo(message + ", no longer to '" + old + "'; kvctl cluster use " + old + " switches back.");
         } else {
-            shell.printInfo(message + ". Cluster '" + old + "' is not running, but its data is kept; kvctl cluster up "
-                    + old + " starts it.");
+            shell.output()
+                    .printInfo(message + ". Cluster '" + old
+                            + "' is not running, but its data is kept; kvctl cluster up " + old + " starts it.");
         }
     }
 }

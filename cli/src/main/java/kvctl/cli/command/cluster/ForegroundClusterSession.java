@@ -55,12 +55,12 @@ final class ForegroundClusterSession {
      */
     int run(@Nullable CommandRunner commands) throws IOException {
         if (commands != null) {
-            GlobalSettings base = shell.baseSettings();
-            shell.setBaseSettings(base.withCluster(plan.dir().name()));
+            GlobalSettings base = shell.session().baseSettings();
+            shell.session().setBaseSettings(base.withCluster(plan.dir().name()));
             commands.runRepl();
-            shell.setBaseSettings(base);
+            shell.session().setBaseSettings(base);
         } else {
-            shell.printInfo("Ctrl-C stops the nodes.");
+            shell.output().printInfo("Ctrl-C stops the nodes.");
             NodeWatcher watch = new NodeWatcher(plan.dir(), plan.nodeNames(), this::reportStateChange);
             try {
                 awaitShutdownRequest();
@@ -85,11 +85,11 @@ final class ForegroundClusterSession {
         while (!stop.awaitStop(POLL_INTERVAL_MS) && !Thread.currentThread().isInterrupted()) {
             for (ExternalProgramDiagnostic diagnostic : ExternalProgramDiagnostic.readOnePerKind(
                     ProgramHostDir.forCluster(plan.dir()), lastReportedMs + 1)) {
-                shell.printInfo(diagnostic.formatWithTime());
+                shell.output().printInfo(diagnostic.formatWithTime());
                 lastReportedMs = diagnostic.atMs();
             }
             if (!isLaunchedByThisProcess()) {
-                shell.printInfo("Cluster '" + plan.dir().name() + "' was stopped by another command.");
+                shell.output().printInfo("Cluster '" + plan.dir().name() + "' was stopped by another command.");
                 return;
             }
         }
@@ -107,13 +107,14 @@ final class ForegroundClusterSession {
         NodeProcessManager manager = new NodeProcessManager(plan.dir());
         List<String> alive = manager.filterAlive(plan.nodeNames());
         if (!alive.isEmpty()) {
-            shell.printInfo("Stopping " + String.join(", ", alive) + " ...");
+            shell.output().printInfo("Stopping " + String.join(", ", alive) + " ...");
             List<String> killed = manager.stop(alive, NodeProcessManager.STOP_TIMEOUT_MS);
             String killedSuffix = killed.isEmpty() ? "" : " (" + String.join(", ", killed) + " had to be killed)";
             long tookMs = (System.nanoTime() - startNs) / 1_000_000;
-            shell.printInfo("Stopped in " + Durations.format(tookMs) + killedSuffix + ". Data is kept in "
-                    + plan.dir().root() + ".");
-            shell.printInfo("kvctl cluster up " + plan.dir().name() + " starts it again.");
+            shell.output()
+                    .printInfo("Stopped in " + Durations.format(tookMs) + killedSuffix + ". Data is kept in "
+                            + plan.dir().root() + ".");
+            shell.output().printInfo("kvctl cluster up " + plan.dir().name() + " starts it again.");
         }
         manager.stopProgramHost();
         plan.dir().forgetLaunch();
@@ -130,13 +131,16 @@ final class ForegroundClusterSession {
     private void reportStateChange(String node, State from, State to, long pid) {
         switch (to) {
             case DIED ->
-                shell.printInfo(node + " died" + formatPidAndExitCode(pid) + ". hint: kvctl start " + node
-                        + ", kvctl cluster logs " + node);
+                shell.output()
+                        .printInfo(node + " died" + formatPidAndExitCode(pid) + ". hint: kvctl start " + node
+                                + ", kvctl cluster logs " + node);
             case RUNNING ->
-                shell.printInfo(
-                        node + (from == State.PAUSED ? " was resumed" : " is running again") + " (pid " + pid + ").");
-            case PAUSED, STOPPED, KILLED -> shell.printInfo(node + " was " + to.text() + " (pid " + pid + ").");
-            case NEW -> shell.printInfo(node + " was removed.");
+                shell.output()
+                        .printInfo(node + (from == State.PAUSED ? " was resumed" : " is running again") + " (pid " + pid
+                                + ").");
+            case PAUSED, STOPPED, KILLED ->
+                shell.output().printInfo(node + " was " + to.text() + " (pid " + pid + ").");
+            case NEW -> shell.output().printInfo(node + " was removed.");
         }
     }
 

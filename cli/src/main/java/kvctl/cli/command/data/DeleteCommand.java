@@ -88,8 +88,9 @@ public final class DeleteCommand implements Callable<Integer> {
         }
         String keyWarning = result.done() || result.mayBeLost() ? null : KeyTextCodec.notFoundHint(k);
         if (keyWarning != null) {
-            shell.printInfo("Nothing was deleted because there is no key " + KeyTextCodec.formatForMessage(k) + ": "
-                    + keyWarning + ".");
+            shell.output()
+                    .printInfo("Nothing was deleted because there is no key " + KeyTextCodec.formatForMessage(k) + ": "
+                            + keyWarning + ".");
         }
         return write.printResult(shell, "delete", result);
     }

@@ -92,7 +92,7 @@ public final class GetCommand implements Callable<Integer> {
         } else {
             List<Column> columns = new ArrayList<>();
             List<Object> cells = buildRow(shell, bytes, result, columns);
-            try (RowWriter rows = shell.openSingleRowWriter("get", columns.toArray(Column[]::new))) {
+            try (RowWriter rows = shell.output().openSingleRowWriter("get", columns.toArray(Column[]::new))) {
                 rows.writeRow(cells.toArray());
             }
         }
@@ -116,10 +116,10 @@ public final class GetCommand implements Callable<Integer> {
         shell.console()
                 .println(displayText.endsWith("\n") ? displayText.substring(0, displayText.length() - 1) : displayText);
         if (isEscaped) {
-            shell.printInfo("unprintable bytes are shown as \\xHH; -o raw prints them as they are");
+            shell.output().printInfo("unprintable bytes are shown as \\xHH; -o raw prints them as they are");
         }
         if (result.ttlMs() != 0) {
-            shell.printInfo("expires in " + Durations.format(result.ttlMs()));
+            shell.output().printInfo("expires in " + Durations.format(result.ttlMs()));
         }
     }
 

@@ -64,14 +64,15 @@ public final class IncrCommand implements Callable<Integer> {
             shell.console().flush();
             return 0;
         }
-        try (RowWriter rows = shell.openSingleRowWriter(
-                "incr",
-                Column.ofKeyOrValue("key"),
-                Column.ofInteger("sum"),
-                Column.ofInteger("version"),
-                Column.ofInteger("shard"),
-                Column.ofText("group"),
-                Column.ofInteger("index"))) {
+        try (RowWriter rows = shell.output()
+                .openSingleRowWriter(
+                        "incr",
+                        Column.ofKeyOrValue("key"),
+                        Column.ofInteger("sum"),
+                        Column.ofInteger("version"),
+                        Column.ofInteger("shard"),
+                        Column.ofText("group"),
+                        Column.ofInteger("index"))) {
             String group = shell.connection().groupName(result.groupId());
             rows.writeRow(k, result.sum(), result.version(), result.shardId(), group, result.index());
         }

@@ -77,7 +77,7 @@ public final class KeysCommand implements Callable<Integer> {
         } else {
             // The row writer is closed only after the last page of the scan, so that partial output does not look
             // complete.
-            RowWriter rows = shell.openRowWriter("keys", Column.ofKeyOrValue("key"));
+            RowWriter rows = shell.output().openRowWriter("keys", Column.ofKeyOrValue("key"));
             try {
                 for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {
                     page.forEach(row -> rows.writeRow((Object) row.key()));
@@ -100,7 +100,10 @@ public final class KeysCommand implements Callable<Integer> {
      */
     static String resolveTrailingWildcard(Shell shell, String prefix, @Nullable Reads reads) {
         String start = KeyTextCodec.prefixBeforeWildcard(prefix);
-        if (!shell.console().isStdoutTty() || !shell.isTableOutput() || start == null || !prefix.equals(start + "*")) {
+        if (!shell.console().isStdoutTty()
+                || !shell.output().isTableOutput()
+                || start == null
+                || !prefix.equals(start + "*")) {
             return prefix;
         }
         ClusterConnection connection = shell.keyValueConnection();

@@ -8,6 +8,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CancelledException;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.KeyProgress;
@@ -64,8 +65,8 @@ final class MultiKeyDelete {
         MultiKeyDelete delete = new MultiKeyDelete(shell, ack, mustExist);
         try {
             return action.applyAsInt(delete);
-        } catch (Shell.CancelledException e) {
-            String description = shell.inFlightWrite();
+        } catch (CancelledException e) {
+            String description = shell.cancellation().inFlightWrite();
             if (description == null) {
                 throw new UserException(ExitCode.INTERRUPTED, "Cancelled: nothing was deleted.", null, e);
             }
@@ -75,7 +76,7 @@ final class MultiKeyDelete {
                             + " deleted so far; run the command again to delete the rest",
                     e);
         } finally {
-            shell.setInFlightWrite(null);
+            shell.cancellation().setInFlightWrite(null);
         }
     }
 
@@ -129,7 +130,7 @@ final class MultiKeyDelete {
     }
 
     private void sendDelete(byte[] key) {
-        shell.setInFlightWrite("delete of several keys");
+        shell.cancellation().setInFlightWrite("delete of several keys");
         pipeline.send(key, key, 0, () -> connection.sendWrite(new WriteRequest(Op.DELETE, key, 0, null, null, ack)));
     }
 
@@ -166,13 +167,14 @@ final class MultiKeyDelete {
         }
         OutputFormat format = shell.settings().outputFormat();
         if (format != OutputFormat.AUTO && format != OutputFormat.RAW) {
-            try (RowWriter rows =
-                    shell.openSingleRowWriter("deleted", Column.ofInteger("deleted"), Column.ofInteger("missing"))) {
+            try (RowWriter rows = shell.output()
+                    .openSingleRowWriter("deleted", Column.ofInteger("deleted"), Column.ofInteger("missing"))) {
                 rows.writeRow(deleted, missing);
             }
         } else if (printSummary) {
-            shell.printInfo(
-                    formatKeyCount(deleted) + " deleted" + (missing == 0 ? "." : ", " + missing + " not found."));
+            shell.output()
+                    .printInfo(formatKeyCount(deleted) + " deleted"
+                            + (missing == 0 ? "." : ", " + missing + " not found."));
         }
         return exitCode;
     }

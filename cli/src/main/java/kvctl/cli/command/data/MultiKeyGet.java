@@ -87,7 +87,7 @@ final class MultiKeyGet {
         List<Object> cells = GetCommand.buildRow(shell, key, result, rowColumns);
         if (rows == null) {
             columns.addAll(rowColumns);
-            rows = shell.openRowWriter("get", columns.toArray(Column[]::new));
+            rows = shell.output().openRowWriter("get", columns.toArray(Column[]::new));
         }
         rows.writeRow(Arrays.copyOf(cells.toArray(), columns.size()));
     }

@@ -92,7 +92,7 @@ public final class ScanCommand implements Callable<Integer> {
                         Column.ofKeyOrValue("value"))
                 .toArray(Column[]::new);
         // The row writer is closed only after the last page of the scan, so that partial output does not look complete.
-        RowWriter rows = shell.openRowWriter("scan", columns);
+        RowWriter rows = shell.output().openRowWriter("scan", columns);
         ClusterConnection connection = shell.keyValueConnection();
         // Request one extra key to find out whether more keys follow the limit.
         long requestLimit = maxKeys == Long.MAX_VALUE ? maxKeys : maxKeys + 1;
@@ -123,7 +123,7 @@ public final class ScanCommand implements Callable<Integer> {
         if (shard == null && from == null) {
             connection.missingKeys().printNoteIfListEmpty(maxKeys - remaining, prefix);
         } else if (remaining == maxKeys && shell.console().isStdoutTty()) {
-            shell.printInfo("No keys match.");
+            shell.output().printInfo("No keys match.");
         }
         if (nextKey != null && shell.console().isStderrTty()) {
             printHowToContinue(
@@ -138,8 +138,9 @@ public final class ScanCommand implements Callable<Integer> {
     /** Prints the command that continues a list at {@code nextKey}. Each of the options has a leading space. */
     static void printHowToContinue(Shell shell, String prefix, byte[] nextKey, String options) {
         String all = " --from " + KeyTextCodec.quoteForCommand(nextKey) + options;
-        shell.printInfo(
-                "-- more: " + (prefix.isEmpty() ? "kvctl scan" + all : CliText.commandForHint("scan", prefix, all)));
+        shell.output()
+                .printInfo("-- more: "
+                        + (prefix.isEmpty() ? "kvctl scan" + all : CliText.commandForHint("scan", prefix, all)));
     }
 
     /**
@@ -159,8 +160,9 @@ public final class ScanCommand implements Callable<Integer> {
 
     private int printCount() {
         OutputFormat format = shell.settings().outputFormat();
-        RowWriter rows =
-                format == OutputFormat.AUTO ? null : shell.openSingleRowWriter("count", Column.ofInteger("keys"));
+        RowWriter rows = format == OutputFormat.AUTO
+                ? null
+                : shell.output().openSingleRowWriter("count", Column.ofInteger("keys"));
         ClusterConnection connection = shell.keyValueConnection();
         kvctl.client.Scan scan = startScan(connection, limit == null ? Long.MAX_VALUE : limit);
         long keys = connection.await(scan.count());

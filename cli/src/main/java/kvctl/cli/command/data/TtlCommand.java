@@ -81,8 +81,8 @@ public final class TtlCommand implements Callable<Integer> {
             shell.console().flush();
             return;
         }
-        try (RowWriter rows =
-                shell.openSingleRowWriter("ttl", Column.ofKeyOrValue("key"), Column.TTL, Column.ofInteger("version"))) {
+        try (RowWriter rows = shell.output()
+                .openSingleRowWriter("ttl", Column.ofKeyOrValue("key"), Column.TTL, Column.ofInteger("version"))) {
             rows.writeRow(k, Column.ttlCellValue(ms), found.version());
         }
     }
@@ -92,7 +92,7 @@ public final class TtlCommand implements Callable<Integer> {
      * because scripts rely on CSV and TSV keeping the columns of earlier releases.
      */
     static boolean showsTtlColumn(Shell shell) {
-        return shell.isTableOutput() || shell.settings().outputFormat().isJson();
+        return shell.output().isTableOutput() || shell.settings().outputFormat().isJson();
     }
 
     private static int updateTtl(Shell shell, String commandName, Txn txn, RequestIdOption requestIdOption) {

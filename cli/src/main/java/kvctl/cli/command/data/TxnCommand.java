@@ -102,13 +102,14 @@ public final class TxnCommand implements Callable<Integer> {
                             : "version " + result.version() + (hasIncrement ? ", last sum " + result.sum() : ""));
             return 0;
         }
-        try (RowWriter rows = shell.openSingleRowWriter(
-                "txn",
-                Column.ofInteger("version"),
-                Column.ofInteger("sum"),
-                Column.ofInteger("shard"),
-                Column.ofText("group"),
-                Column.ofInteger("index"))) {
+        try (RowWriter rows = shell.output()
+                .openSingleRowWriter(
+                        "txn",
+                        Column.ofInteger("version"),
+                        Column.ofInteger("sum"),
+                        Column.ofInteger("shard"),
+                        Column.ofText("group"),
+                        Column.ofInteger("index"))) {
             String group = shell.connection().groupName(result.groupId());
             rows.writeRow(
                     result.version(), hasIncrement ? result.sum() : null, result.shardId(), group, result.index());

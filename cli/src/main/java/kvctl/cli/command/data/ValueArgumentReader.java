@@ -48,15 +48,17 @@ final class ValueArgumentReader {
      * unchanged.
      */
     static void warnAboutInvisibleCharacters(Shell shell, String key, @Nullable String value) {
-        if (!shell.console().isStderrTty() || shell.isRepl() || shell.scriptPosition() != null) {
+        if (!shell.console().isStderrTty()
+                || shell.session().isRepl()
+                || shell.session().scriptPosition() != null) {
             return;
         }
         String keyWarning = InvisibleCharacters.describeIfPresent(key);
         if (keyWarning != null) {
-            shell.printInfo("Check the key: " + keyWarning + ".");
+            shell.output().printInfo("Check the key: " + keyWarning + ".");
         }
         if (value != null && value.endsWith("\r")) {
-            shell.printInfo("Check the value: " + InvisibleCharacters.describeIfPresent(value) + ".");
+            shell.output().printInfo("Check the value: " + InvisibleCharacters.describeIfPresent(value) + ".");
         }
     }
 

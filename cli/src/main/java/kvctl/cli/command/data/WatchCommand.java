@@ -96,15 +96,16 @@ public final class WatchCommand implements Callable<Integer> {
                     "-o ndjson");
         }
         byte[] watched = isPrefix && key.isEmpty() ? new byte[0] : KeyTextCodec.parse(key);
-        RowWriter rows = shell.isTableOutput()
+        RowWriter rows = shell.output().isTableOutput()
                 ? null // A table would buffer all rows until the end, so events are printed as plain lines instead.
-                : shell.openRowWriter(
-                        "watch",
-                        Column.ofInteger("version"),
-                        Column.ofText("event"),
-                        Column.ofKeyOrValue("key"),
-                        Column.ofKeyOrValue("value"),
-                        Column.ofText("position"));
+                : shell.output()
+                        .openRowWriter(
+                                "watch",
+                                Column.ofInteger("version"),
+                                Column.ofText("event"),
+                                Column.ofKeyOrValue("key"),
+                                Column.ofKeyOrValue("value"),
+                                Column.ofText("position"));
         ClusterConnection connection = shell.keyValueConnection();
         KeyEvent.Scope scope = isPrefix ? KeyEvent.Scope.PREFIX : KeyEvent.Scope.KEY;
         try (Watch watch = connection.watch(scope, watched, from)) {
@@ -116,10 +117,11 @@ public final class WatchCommand implements Callable<Integer> {
                     rows.writeTrailingField("position", watch.position());
                     rows.close();
                 }
-                shell.printInfo("To resume from here: " + shell.suggestedCommandPrefix() + " watch --from "
-                        + watch.qualifiedPosition()
-                        + (isPrefix ? " --prefix" : "") + (key.startsWith("-") ? " -- " : " ")
-                        + KeyTextCodec.quoteForCommand(watched));
+                shell.output()
+                        .printInfo("To resume from here: " + shell.output().suggestedCommandPrefix() + " watch --from "
+                                + watch.qualifiedPosition()
+                                + (isPrefix ? " --prefix" : "") + (key.startsWith("-") ? " -- " : " ")
+                                + KeyTextCodec.quoteForCommand(watched));
                 if (!reachedCount && !stop.isStopRequested()) {
                     requireWatchedShardsAvailable(connection, scope, watched);
                 }
@@ -146,10 +148,12 @@ public final class WatchCommand implements Callable<Integer> {
         String hint = "";
         if (KeyTextCodec.prefixBeforeWildcard(key) != null) {
             hint = " Patterns are not supported; use --prefix to watch all keys with a prefix.";
-        } else if (shell.isRepl() && CommandTable.isTopLevelCommand(key)) {
+        } else if (shell.session().isRepl() && CommandTable.isTopLevelCommand(key)) {
             hint = " \\watch " + key + " would repeat the command.";
         }
-        shell.printInfo("Watching " + target + (shell.console().isInteractive() ? "; Ctrl-C stops it." : ".") + hint);
+        shell.output()
+                .printInfo(
+                        "Watching " + target + (shell.console().isInteractive() ? "; Ctrl-C stops it." : ".") + hint);
     }
 
     /** Prints events until the watch stops, and returns whether it stopped because {@code --count} was reached. */
@@ -200,9 +204,9 @@ public final class WatchCommand implements Callable<Integer> {
         if (outage.isPresent() && !outageReported) {
             String summary =
                     outage.get().code() == KvException.Code.UNREACHABLE ? "No node responds" : "The watch is stalled";
-            shell.printInfo(summary + "; retrying. " + outage.get().getMessage());
+            shell.output().printInfo(summary + "; retrying. " + outage.get().getMessage());
         } else if (outage.isEmpty() && outageReported) {
-            shell.printInfo("The watch has resumed.");
+            shell.output().printInfo("The watch has resumed.");
         }
         outageReported = outage.isPresent();
     }

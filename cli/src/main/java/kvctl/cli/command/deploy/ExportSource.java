@@ -47,15 +47,18 @@ final class ExportSource {
             throw TopologyExportCommand.externalProgramError();
         }
         if (settings != null && !settings.cluster().equals(map.clusterId())) {
-            shell.printInfo("The file describes cluster '" + settings.cluster() + "', so its own nodes and groups are"
-                    + " exported, and not those of '" + map.clusterId() + "'.");
+            shell.output()
+                    .printInfo(
+                            "The file describes cluster '" + settings.cluster() + "', so its own nodes and groups are"
+                                    + " exported, and not those of '" + map.clusterId() + "'.");
             return InitialTopologyFactory.fromTopology(settings);
         }
         if (settings != null) {
             return InitialTopologyFactory.fromShardMap(settings, map);
         }
-        shell.printInfo("The nodes do not report settings such as heap and names, so the files contain the defaults;"
-                + " -f FILE takes them from the cluster's topology.");
+        shell.output()
+                .printInfo("The nodes do not report settings such as heap and names, so the files contain the defaults;"
+                        + " -f FILE takes them from the cluster's topology.");
         Topology defaults = Topology.defaults(map.clusterId(), 1, 1, Topology.DEFAULT_BASE_PORT);
         return InitialTopologyFactory.fromShardMap(
                 new Topology(
@@ -78,8 +81,10 @@ final class ExportSource {
         if (currentMap != null) {
             return InitialTopologyFactory.fromShardMap(stored, currentMap);
         }
-        shell.printInfo("Cluster '" + dir.name() + "' does not respond, so the files contain its original groups, on "
-                + "its current nodes. While the cluster runs, its current groups are exported.");
+        shell.output()
+                .printInfo(
+                        "Cluster '" + dir.name() + "' does not respond, so the files contain its original groups, on "
+                                + "its current nodes. While the cluster runs, its current groups are exported.");
         return InitialTopologyFactory.fromTopology(stored);
     }
 }

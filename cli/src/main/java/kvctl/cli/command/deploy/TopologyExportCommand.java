@@ -135,7 +135,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
                 ? out
                 : Path.of(topology.cluster() + "-" + platform.name().toLowerCase(Locale.ROOT));
         checkNoConflictingFiles(outputDir, bundle.files());
-        try (RowWriter rows = shell.openRowWriter("topology-export", Column.ofText("file"))) {
+        try (RowWriter rows = shell.output().openRowWriter("topology-export", Column.ofText("file"))) {
             Files.createDirectories(outputDir);
             for (Map.Entry<String, String> each : bundle.files().entrySet()) {
                 rows.writeRow(Files.writeString(outputDir.resolve(each.getKey()), each.getValue())
@@ -149,14 +149,16 @@ public final class TopologyExportCommand implements Callable<Integer> {
                     ExitCode.CONFIG, "Can't write to " + outputDir + ": " + FileErrorMessages.reason(e) + ".", null, e);
         }
         if (bundle.hasImage() && topology.service().redis() == Topology.RedisRoute.MOVED) {
-            shell.printInfo(
-                    "With 'redis: moved', Redis clients are sent to names that only the containers know. For clients"
-                            + " outside, write 'redis: proxy' into " + outputDir.resolve(DeploymentBundle.TOPOLOGY_FILE)
-                            + ".");
+            shell.output()
+                    .printInfo(
+                            "With 'redis: moved', Redis clients are sent to names that only the containers know. For clients"
+                                    + " outside, write 'redis: proxy' into "
+                                    + outputDir.resolve(DeploymentBundle.TOPOLOGY_FILE)
+                                    + ".");
         }
         String prefix = "next  ";
         for (String step : isExisting ? List.of(EXISTING_CLUSTER_STEP) : bundle.nextSteps()) {
-            shell.printInfo(prefix + step.replace("DIR", CliText.quoteForHint(outputDir.toString())));
+            shell.output().printInfo(prefix + step.replace("DIR", CliText.quoteForHint(outputDir.toString())));
             prefix = "      ";
         }
         return 0;
@@ -188,8 +190,9 @@ public final class TopologyExportCommand implements Callable<Integer> {
             // This is no error, because the topology may be that of a cluster that already has such names.
             String ambiguous = isExisting ? null : NameConflicts.findInTopology(null, topology);
             if (ambiguous != null) {
-                shell.printInfo(
-                        "'" + ambiguous + "' is the name of both a node and a group; for a new cluster, rename one.");
+                shell.output()
+                        .printInfo("'" + ambiguous
+                                + "' is the name of both a node and a group; for a new cluster, rename one.");
             }
             return name == null ? topology : topology.withCluster(name);
         } catch (TopologyException e) {
@@ -219,7 +222,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
                 KubernetesExporter.render(
                         topology,
                         hasReadToken,
-                        KubernetesExporter.readDeployedVolumeSize(file, topology, shell::printInfo));
+                        KubernetesExporter.readDeployedVolumeSize(file, topology, shell.output()::printInfo));
             case SYSTEMD -> SystemdExporter.render(topology);
         };
     }

@@ -83,8 +83,9 @@ final class TopologyInitCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.CONFIG, "Can't write " + file + ": " + FileErrorMessages.reason(e) + ".", null, e);
         }
-        shell.printInfo("Wrote " + file + ". Edit it, and start its nodes: kvctl cluster up -f "
-                + CliText.quoteForHint(file.toString()));
+        shell.output()
+                .printInfo("Wrote " + file + ". Edit it, and start its nodes: kvctl cluster up -f "
+                        + CliText.quoteForHint(file.toString()));
         return 0;
     }
 }

@@ -10,6 +10,7 @@ import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CancelledException;
 import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.FaultIdReservation;
@@ -62,7 +63,7 @@ final class FaultInjector {
         }
         try {
             injectAndReport(reservation, spec, durationMs);
-        } catch (Shell.CancelledException e) {
+        } catch (CancelledException e) {
             healIgnoringCancellation(id);
             throw e;
         }
@@ -71,9 +72,9 @@ final class FaultInjector {
     }
 
     private void healIgnoringCancellation(String id) {
-        shell.callIgnoringCancellation(() -> faults.heal(List.of(id)));
-        if (shell.isCancelled()) {
-            shell.printInfo(id + " was healed.");
+        shell.cancellation().callIgnoringCancellation(() -> faults.heal(List.of(id)));
+        if (shell.cancellation().isCancelled()) {
+            shell.output().printInfo(id + " was healed.");
         }
     }
 
@@ -91,16 +92,16 @@ final class FaultInjector {
             // sent.
             probeResult = new RunningFaults.Proof(0, 0);
         }
-        if (!shell.isTableOutput()) {
+        if (!shell.output().isTableOutput()) {
             printRow(id, spec, durationMs, probeResult);
         } else if (probeResult.open() == 0) {
             printSentences(spec, durationMs);
             if (hasRandomNodes || FaultText.isRandom(spec.rules())) {
-                shell.printInfo("--seed " + options.seed() + " repeats the random choices.");
+                shell.output().printInfo("--seed " + options.seed() + " repeats the random choices.");
             }
         }
         for (String node : unresponsive) {
-            shell.printInfo(node + " does not respond; the fault works only at the other ends of its links.");
+            shell.output().printInfo(node + " does not respond; the fault works only at the other ends of its links.");
         }
         if (!options.shouldMoveFaultOnRoleChange()) {
             // Healing a failing disk does not start the node that it has stopped.
@@ -147,14 +148,15 @@ final class FaultInjector {
     }
 
     private void printRow(String id, FaultSpec spec, long durationMs, RunningFaults.Proof probeResult) {
-        try (RowWriter rows = shell.openSingleRowWriter(
-                "fault",
-                Column.ofText("id"),
-                Column.ofText("fault"),
-                Column.ofInteger("rules"),
-                Column.ofInteger("seed"),
-                Column.ofDurationMs("for_ms", "FOR"),
-                Column.ofText("verified"))) {
+        try (RowWriter rows = shell.output()
+                .openSingleRowWriter(
+                        "fault",
+                        Column.ofText("id"),
+                        Column.ofText("fault"),
+                        Column.ofInteger("rules"),
+                        Column.ofInteger("seed"),
+                        Column.ofDurationMs("for_ms", "FOR"),
+                        Column.ofText("verified"))) {
             String probed = probeResult.cuts() == 0
                     ? null
                     : probeResult.open() == 0
@@ -182,7 +184,7 @@ final class FaultInjector {
         long deadlineNs = shell.clock().nowNs() + durationMs * 1_000_000;
         try {
             while (durationMs == 0 || shell.clock().nowNs() < deadlineNs) {
-                shell.sleep(ROLE_POLL_INTERVAL_MS);
+                shell.cancellation().sleep(ROLE_POLL_INTERVAL_MS);
                 resolver.invalidateClusterView();
                 FaultSpec next = reresolveNodesOrKeepFault(faultFactory, current);
                 if (!next.rules().equals(current.rules())) {
@@ -192,8 +194,8 @@ final class FaultInjector {
                             .map(node -> new Question(node, new Request.HealFaults(id)))
                             .toList());
                     sendToNodes(id, next, durationMs);
-                    shell.printInfo(id + " is now " + next.text());
-                    if (shell.isTableOutput()) {
+                    shell.output().printInfo(id + " is now " + next.text());
+                    if (shell.output().isTableOutput()) {
                         printSentences(next, 0);
                     }
                     current = next;

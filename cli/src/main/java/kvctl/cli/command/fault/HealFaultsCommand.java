@@ -49,9 +49,13 @@ public final class HealFaultsCommand implements Callable<Integer> {
         List<String> unresponsive = healer.heal(ids, nodes);
         List<FaultHealer.Healed> healed = healer.healed();
         FaultReporter reporter = new FaultReporter(shell);
-        if (!shell.isTableOutput()) {
-            try (RowWriter rows = shell.openRowWriter(
-                    "healed", Column.ofText("id"), Column.ofText("fault"), Column.ofDurationMs("age_ms", "AGE"))) {
+        if (!shell.output().isTableOutput()) {
+            try (RowWriter rows = shell.output()
+                    .openRowWriter(
+                            "healed",
+                            Column.ofText("id"),
+                            Column.ofText("fault"),
+                            Column.ofDurationMs("age_ms", "AGE"))) {
                 healed.forEach(entry -> rows.writeRow(entry.id(), entry.command(), entry.ageMs()));
             }
         } else if (!healed.isEmpty()) {
@@ -76,7 +80,7 @@ public final class HealFaultsCommand implements Callable<Integer> {
                                     + " can't be reached from here and may still have faults.",
                             "run the same command on a machine that reaches every running node");
         }
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             reporter.printRemainingProblems();
         }
         return 0;

@@ -62,26 +62,27 @@ public final class ListFaultsCommand implements Callable<Integer> {
 
     private void printFaults(LiveClusterInfo resolver, ActiveFaults faults) {
         Console console = shell.console();
-        try (RowWriter rows = shell.openRowWriter(
-                "faults",
-                Column.ofText("id"),
-                Column.ofText("fault"),
-                Column.ofDurationMs("age_ms", "AGE"),
-                Column.ofDurationMs("left_ms", "LEFT"),
-                Column.ofInteger("hits"),
-                Column.ofText("nodes"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "faults",
+                        Column.ofText("id"),
+                        Column.ofText("fault"),
+                        Column.ofDurationMs("age_ms", "AGE"),
+                        Column.ofDurationMs("left_ms", "LEFT"),
+                        Column.ofInteger("hits"),
+                        Column.ofText("nodes"))) {
             for (ActiveFaults.Entry entry : faults.entries()) {
                 Long remainingMs = entry.remainingMs() == 0 ? null : entry.remainingMs();
                 rows.writeRow(
                         entry.id(),
-                        shell.isTableOutput() ? omitUnusedSeed(entry) : entry.command(),
+                        shell.output().isTableOutput() ? omitUnusedSeed(entry) : entry.command(),
                         entry.ageMs(),
                         remainingMs,
                         entry.hits(),
-                        shell.isTableOutput() ? null : String.join(" ", entry.nodes()));
+                        shell.output().isTableOutput() ? null : String.join(" ", entry.nodes()));
             }
         }
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             FaultReporter reporter = new FaultReporter(shell);
             if (faults.entries().isEmpty() && faults.paused().isEmpty()) {
                 reporter.print("There are no active faults.");
@@ -92,10 +93,11 @@ public final class ListFaultsCommand implements Callable<Integer> {
             List<String> unknown = resolver.findPossiblyRunning(faults.unresponsive());
             faults.unresponsive().stream()
                     .filter(node -> !faults.paused().contains(node))
-                    .forEach(node -> shell.printInfo(node
-                            + (unknown.contains(node)
-                                    ? " does not respond and may have faults."
-                                    : " does not respond; it has no faults.")));
+                    .forEach(node -> shell.output()
+                            .printInfo(node
+                                    + (unknown.contains(node)
+                                            ? " does not respond and may have faults."
+                                            : " does not respond; it has no faults.")));
         }
     }
 

@@ -67,8 +67,9 @@ public final class NetworkPartitionCommand implements Callable<Integer> {
         int exitCode =
                 new FaultInjector(shell, resolver, options).inject(links -> createPartitionFault(links, resolver));
         if (areListsMerged) {
-            shell.printInfo("The lists form one side. For separate sides, undo this and run:\n  kvctl partition "
-                    + CliText.quoteForHint(String.join(" | ", args)));
+            shell.output()
+                    .printInfo("The lists form one side. For separate sides, undo this and run:\n  kvctl partition "
+                            + CliText.quoteForHint(String.join(" | ", args)));
         }
         return exitCode;
     }

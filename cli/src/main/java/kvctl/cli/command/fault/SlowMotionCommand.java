@@ -46,8 +46,8 @@ public final class SlowMotionCommand implements Callable<Integer> {
         int factor = SlowMotion.factor(factorArg);
         SlowMotion.set(new LiveClusterInfo(shell).faultController(), factor);
         FaultReporter reporter = new FaultReporter(shell);
-        if (!shell.isTableOutput()) {
-            try (RowWriter rows = shell.openConfirmationRowWriter("slow", Column.ofInteger("times_slower"))) {
+        if (!shell.output().isTableOutput()) {
+            try (RowWriter rows = shell.output().openConfirmationRowWriter("slow", Column.ofInteger("times_slower"))) {
                 rows.writeRow(factor);
             }
         } else if (!shell.settings().isQuiet()) {

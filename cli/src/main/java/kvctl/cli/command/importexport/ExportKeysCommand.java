@@ -97,7 +97,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
         out = "-".equals(out) ? null : out;
         OutputFormat format = shell.settings().outputFormat();
         if (format == OutputFormat.AUTO) {
-            shell.applySettings(shell.settings().withFormat(defaultFormat()));
+            shell.session().applySettings(shell.settings().withFormat(defaultFormat()));
         } else if (format == OutputFormat.TABLE) {
             throw UserException.usage(
                     "'import' can't read tables.", "choose -o tsv, csv, json or ndjson; kvctl scan shows a table");
@@ -112,11 +112,13 @@ public final class ExportKeysCommand implements Callable<Integer> {
             keys = exportToFile(TtlOutputMode.COLUMN);
         }
         if (out != null) {
-            shell.printInfo(String.format("%,d %s written to %s.", keys, Words.pluralize(keys, "key"), out));
+            shell.output().printInfo(String.format("%,d %s written to %s.", keys, Words.pluralize(keys, "key"), out));
         }
         if (keys == 0 && prefix.matches(FILE_NAME_REGEX)) {
-            shell.printInfo("No key begins with '" + prefix + "'. To write a file: " + shell.suggestedCommandPrefix()
-                    + " export --out " + (prefix.equals("-") ? "FILE" : CliText.quoteForHint(prefix)));
+            shell.output()
+                    .printInfo("No key begins with '" + prefix + "'. To write a file: "
+                            + shell.output().suggestedCommandPrefix() + " export --out "
+                            + (prefix.equals("-") ? "FILE" : CliText.quoteForHint(prefix)));
         }
         return 0;
     }
@@ -165,7 +167,8 @@ public final class ExportKeysCommand implements Callable<Integer> {
         Column[] columns = {
             Column.ofKeyOrValue("key"), Column.ofInteger("version"), Column.ofKeyOrValue("value"), Column.TTL
         };
-        RowWriter rows = shell.openRowWriter("scan", Arrays.copyOf(columns, ttlMode == TtlOutputMode.COLUMN ? 4 : 3));
+        RowWriter rows =
+                shell.output().openRowWriter("scan", Arrays.copyOf(columns, ttlMode == TtlOutputMode.COLUMN ? 4 : 3));
         long keys = 0;
         try (KeyProgress progress = new KeyProgress(shell, "exported")) {
             while (!page.isEmpty()) {

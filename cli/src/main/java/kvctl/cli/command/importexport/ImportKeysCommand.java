@@ -18,6 +18,7 @@ import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CancellableInputStream;
+import kvctl.cli.core.shell.CancelledException;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.RequestPipeline;
@@ -109,11 +110,11 @@ public final class ImportKeysCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        shell.rejectRawFormat("import");
+        shell.output().rejectRawFormat("import");
         written = 0;
         isTtlSupportChecked = false;
         boolean isStdin = file == null || file.equals("-");
-        if (isStdin && shell.isStdinReservedForCommands()) {
+        if (isStdin && shell.session().isStdinReservedForCommands()) {
             throw UserException.usage(
                     "Standard input is already used for the commands, so it can't supply the data, too.",
                     "import FILE");
@@ -137,19 +138,20 @@ public final class ImportKeysCommand implements Callable<Integer> {
     }
 
     private void printSummary(long keys) {
-        warnings.forEach(shell::printInfo);
+        warnings.forEach(shell.output()::printInfo);
         if (truncationWarning != null) {
-            shell.printWarning(truncationWarning);
+            shell.output().printWarning(truncationWarning);
         }
         if (shell.settings().outputFormat() != OutputFormat.AUTO) {
-            try (RowWriter rows =
-                    shell.openSingleRowWriter("import", Column.ofInteger("keys"), Column.ofBoolean("written"))) {
+            try (RowWriter rows = shell.output()
+                    .openSingleRowWriter("import", Column.ofInteger("keys"), Column.ofBoolean("written"))) {
                 rows.writeRow(keys, !dryRun);
             }
             return;
         }
-        shell.printInfo(
-                String.format("%,d %s %s.", keys, Words.pluralize(keys, "key"), dryRun ? "can be written" : "written"));
+        shell.output()
+                .printInfo(String.format(
+                        "%,d %s %s.", keys, Words.pluralize(keys, "key"), dryRun ? "can be written" : "written"));
     }
 
     /**
@@ -159,13 +161,14 @@ public final class ImportKeysCommand implements Callable<Integer> {
      *     interrupt the writes, and otherwise {@link KeyProgress#UNKNOWN_TOTAL}
      */
     private void writeEntries(FormatDetector.FormatOptions options, long totalKeys) throws IOException {
-        shell.applySettings(
-                shell.settings().withTimeout(shell.settings().timeoutOrDefault(DEFAULT_REQUEST_TIMEOUT_MS)));
+        shell.session()
+                .applySettings(
+                        shell.settings().withTimeout(shell.settings().timeoutOrDefault(DEFAULT_REQUEST_TIMEOUT_MS)));
         ClusterConnection connection = shell.keyValueConnection();
         RequestPipeline<Integer> pipeline =
                 new RequestPipeline<>(connection, shell.clock(), (line, result) -> written++);
         Ack ack = shell.settings().ack();
-        shell.setInFlightWrite("import of " + options.file());
+        shell.cancellation().setInFlightWrite("import of " + options.file());
         try (KeyProgress progress = new KeyProgress(shell, "written")) {
             readEntries(options, entry -> {
                 progress.updateOnTerminal(written, totalKeys);
@@ -182,13 +185,13 @@ public final class ImportKeysCommand implements Callable<Integer> {
                         ? error
                         : new UserException(error.code(), error.getMessage(), appendPartialImportHint(error.hint()), e);
             }
-        } catch (Shell.CancelledException e) {
+        } catch (CancelledException e) {
             String hint = String.format(
                     "at least %,d %s written so far; it is safe to import the same input again",
                     written, Words.pluralize(written, "key"));
             throw connection.cancelledWriteError("import of " + options.file(), hint, e);
         } finally {
-            shell.setInFlightWrite(null);
+            shell.cancellation().setInFlightWrite(null);
             shell.errorReporter().setMayHaveTakenEffect(written > 0 || pipeline.hasUnknownOutcome());
         }
         if (pipeline.failure() != null) {

@@ -101,11 +101,12 @@ public final class ClusterLock implements AutoCloseable {
     private static <T> T runLocked(
             Shell shell, ClusterDir dir, long waitMs, BooleanSupplier cancelled, LockedAction<T> action)
             throws IOException {
-        Optional<ClusterLock> lock = shell.pollUntil(
-                Math.max(DEFAULT_TIMEOUT_MS, waitMs),
-                POLL_INTERVAL_MS,
-                () -> tryAcquire(dir),
-                acquired -> acquired.isPresent() || cancelled.getAsBoolean());
+        Optional<ClusterLock> lock = shell.cancellation()
+                .pollUntil(
+                        Math.max(DEFAULT_TIMEOUT_MS, waitMs),
+                        POLL_INTERVAL_MS,
+                        () -> tryAcquire(dir),
+                        acquired -> acquired.isPresent() || cancelled.getAsBoolean());
         if (lock.isEmpty() && cancelled.getAsBoolean()) {
             return null;
         }

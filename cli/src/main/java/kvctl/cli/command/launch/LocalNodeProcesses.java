@@ -59,10 +59,11 @@ public record LocalNodeProcesses(Shell shell, ClusterDir dir, Topology topology)
     @Override
     public void start(List<Topology.Node> nodes, long waitMs) throws IOException {
         NodeStartupCoordinator boot = launchWithoutWaiting(nodes, new StartupProgressPrinter(shell));
-        if (waitMs > 0 && boot.awaitReady(waitMs, shell::isCancelled)) {
-            boot.leaderElectionBlockers().forEach(each -> shell.printInfo("The nodes have started, but " + each + "."));
+        if (waitMs > 0 && boot.awaitReady(waitMs, shell.cancellation()::isCancelled)) {
+            boot.leaderElectionBlockers()
+                    .forEach(each -> shell.output().printInfo("The nodes have started, but " + each + "."));
         } else if (waitMs > 0) {
-            shell.throwIfCancelled();
+            shell.cancellation().throwIfCancelled();
         }
     }
 
@@ -72,10 +73,10 @@ public record LocalNodeProcesses(Shell shell, ClusterDir dir, Topology topology)
      */
     public void startAndRequireLeaders(List<Topology.Node> nodes, long waitMs) throws IOException {
         NodeStartupCoordinator boot = launchWithoutWaiting(nodes, new StartupProgressPrinter(shell));
-        if (waitMs > 0 && boot.awaitReady(waitMs, shell::isCancelled) && boot.readinessError() != null) {
+        if (waitMs > 0 && boot.awaitReady(waitMs, shell.cancellation()::isCancelled) && boot.readinessError() != null) {
             throw boot.readinessError();
         }
-        shell.throwIfCancelled();
+        shell.cancellation().throwIfCancelled();
     }
 
     /** Launches the node processes and returns without waiting for them to become ready. */
@@ -123,7 +124,7 @@ public record LocalNodeProcesses(Shell shell, ClusterDir dir, Topology topology)
         Topology initial = InitialTopologyFactory.fromTopology(topology);
         StoredTopology.keepAcceptingLayout(dir, topology, initial);
         if (manager.clearInMemoryClusterData(topology)) {
-            shell.printInfo(message);
+            shell.output().printInfo(message);
         }
         return initial;
     }

@@ -103,10 +103,10 @@ public final class LockCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws InterruptedException {
-        if (!shell.isProcessCommandLine()) {
+        if (!shell.session().isProcessCommandLine()) {
             throw UserException.usage(
                     "'lock' runs another program, so it works only as a command of its own in a system shell.",
-                    shell.isRepl() ? "\\! runs a command in a system shell" : USAGE_HINT);
+                    shell.session().isRepl() ? "\\! runs a command in a system shell" : USAGE_HINT);
         }
         byte[] key = KeyTextCodec.parse(name);
         Duration lockTtl = parseTtl();
@@ -183,7 +183,9 @@ public final class LockCommand implements Callable<Integer> {
         CompletableFuture<?> either = CompletableFuture.anyOf(lock.acquired(), signals.firstExitCode());
         if (!shell.clock().await(either, WAITING_NOTE_DELAY_MS)
                 && shell.console().isStderrTty()) {
-            shell.printInfo("Waiting for the lock " + KeyTextCodec.formatForMessage(key) + "; Ctrl-C stops waiting.");
+            shell.output()
+                    .printInfo(
+                            "Waiting for the lock " + KeyTextCodec.formatForMessage(key) + "; Ctrl-C stops waiting.");
         }
         shell.clock().await(either, Time.FOREVER_MS);
     }
@@ -245,7 +247,8 @@ public final class LockCommand implements Callable<Integer> {
     }
 
     private void awaitExit(CommandTree processes, long timeoutMs, BooleanSupplier isTooLate) {
-        shell.pollUntil(timeoutMs, EXIT_POLL_INTERVAL_MS, () -> isTooLate.getAsBoolean() || !processes.isAlive());
+        shell.cancellation()
+                .pollUntil(timeoutMs, EXIT_POLL_INTERVAL_MS, () -> isTooLate.getAsBoolean() || !processes.isAlive());
     }
 
     private static long millisUntilKill(KvLock lock) {

@@ -50,7 +50,7 @@ final class ClusterRestartCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         ClusterDir dir = shell.selection().localCluster(name);
         if (name != null) {
-            shell.applySettings(shell.settings().withCluster(name));
+            shell.session().applySettings(shell.settings().withCluster(name));
         }
         return new NodeProcessCommand(shell, CommandTable.lookup("restart"))
                 .applyActionToAllNodes(dir, restartOptions, LocalNodeProcesses.startTimeoutMs(shell, wait));

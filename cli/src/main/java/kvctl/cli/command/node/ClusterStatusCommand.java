@@ -74,19 +74,20 @@ final class ClusterStatusCommand implements Callable<Integer> {
         List<ClusterDir> dirs = all
                 ? ClusterDir.all(home).stream().filter(ClusterDir::exists).toList()
                 : List.of(shell.selection().localCluster(name));
-        try (RowWriter rows = shell.openRowWriter(
-                "cluster-status",
-                Column.ofText("cluster"),
-                Column.ofText("node"),
-                Column.ofText("state"),
-                Column.ofInteger("pid"),
-                Column.ofText("addr"),
-                Column.ofText("leads"),
-                Column.ofText("holds").asOptional(),
-                Column.ofDurationMs("uptime_ms", "UPTIME").asOptional(),
-                Column.ofByteSize("rss_bytes", "MEMORY").asOptional(),
-                Column.ofByteSize("data_bytes", "DISK").asOptional(),
-                Column.ofText("apart"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "cluster-status",
+                        Column.ofText("cluster"),
+                        Column.ofText("node"),
+                        Column.ofText("state"),
+                        Column.ofInteger("pid"),
+                        Column.ofText("addr"),
+                        Column.ofText("leads"),
+                        Column.ofText("holds").asOptional(),
+                        Column.ofDurationMs("uptime_ms", "UPTIME").asOptional(),
+                        Column.ofByteSize("rss_bytes", "MEMORY").asOptional(),
+                        Column.ofByteSize("data_bytes", "DISK").asOptional(),
+                        Column.ofText("apart"))) {
             for (ClusterDir dir : dirs) {
                 printCluster(dir, rows);
             }
@@ -102,7 +103,7 @@ final class ClusterStatusCommand implements Callable<Integer> {
                 .toList();
         Survey survey = Survey.of(dir, running, STATUS_TIMEOUT_MS);
         Optional<ForeignLaunch> foreign = ForeignLaunch.find(dir);
-        foreign.ifPresent(launch -> shell.printInfo(launch.message()));
+        foreign.ifPresent(launch -> shell.output().printInfo(launch.message()));
         for (Endpoints.Node node : endpoints.nodes()) {
             State state = manager.state(node.name());
             NodeStatus status = survey.answers().get(node.name());
@@ -121,7 +122,9 @@ final class ClusterStatusCommand implements Callable<Integer> {
                     dir.name(),
                     node.name(),
                     unresponsive
-                            ? shell.isTableOutput() ? NodeCondition.NOT_RESPONDING.word() : NodeState.SILENT.text()
+                            ? shell.output().isTableOutput()
+                                    ? NodeCondition.NOT_RESPONDING.word()
+                                    : NodeState.SILENT.text()
                             : isElsewhere ? "elsewhere" : state.text(),
                     pid,
                     node.address(),
@@ -132,7 +135,7 @@ final class ClusterStatusCommand implements Callable<Integer> {
                     status == null ? null : (Object) status.dataBytes(),
                     status == null ? List.of() : survey.apart(node.name()));
             if (status == null && LostDisks.hasLostData(dir, node.name())) {
-                shell.printInfo(WipedNodeDetector.dataLossMessageWithHint(node.name()));
+                shell.output().printInfo(WipedNodeDetector.dataLossMessageWithHint(node.name()));
             }
         }
     }

@@ -195,7 +195,7 @@ final class LocalMembershipManager {
     static ReplicaChange moveReplicasAndWait(Shell shell, String commandName, Change change, long expectedNumber) {
         ShardMap previousMap = shell.connection().shardMap();
         Response.Reconfigured response = shell.connection().admin().reconfigure(commandName, change, expectedNumber);
-        shell.printInfo(response.why());
+        shell.output().printInfo(response.why());
         ReplicaChange committed = ReplicaChange.ofAllGroups(shell, previousMap, response);
         committed.warnIfToleranceIsLost();
         committed.awaitPlacement();

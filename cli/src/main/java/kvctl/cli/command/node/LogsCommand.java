@@ -102,7 +102,8 @@ final class LogsCommand implements Callable<Integer> {
             lines.forEach(this::printPlainLine);
             return;
         }
-        try (RowWriter rows = shell.openRowWriter("cluster-logs", Column.ofText("node"), Column.ofText("line"))) {
+        try (RowWriter rows =
+                shell.output().openRowWriter("cluster-logs", Column.ofText("node"), Column.ofText("line"))) {
             lines.forEach(line -> rows.writeRow(line[0], line[1]));
         }
     }
@@ -122,7 +123,7 @@ final class LogsCommand implements Callable<Integer> {
             }
             printLines(lines);
             shell.console().flush();
-            shell.sleep(POLL_INTERVAL_MS);
+            shell.cancellation().sleep(POLL_INTERVAL_MS);
         }
     }
 

@@ -16,6 +16,7 @@ import kvctl.cli.core.diagnosis.IdleNodes;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CancelledException;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.local.Launch;
@@ -127,32 +128,33 @@ public final class NodeAddCommand implements Callable<Integer> {
             for (String name : names) {
                 boolean isNew = cluster.withLock(() -> addLocalNode(cluster, name, waitMs));
                 if (!isNew) {
-                    shell.printInfo("Node '" + name + "' already exists.");
+                    shell.output().printInfo("Node '" + name + "' already exists.");
                 }
             }
         } catch (IOException | RuntimeException e) {
-            UserException failure = shell.isCancelled() && !addedNodes.isEmpty()
+            UserException failure = shell.cancellation().isCancelled() && !addedNodes.isEmpty()
                     ? new UserException(ExitCode.INTERRUPTED, "Cancelled.", "run the command again to start over", e)
                     : shell.errorReporter().toUserException(e);
-            throw shell.callIgnoringCancellation(() -> rollBack(cluster, failure, hadTakenEffect));
+            throw shell.cancellation().callIgnoringCancellation(() -> rollBack(cluster, failure, hadTakenEffect));
         }
         if (!empty) {
             // Rebalance the replicas even if the node already existed, because an earlier "node add" may have failed at
             // this step.
             try {
                 rebalanceReplicas();
-            } catch (KvException | UserException | Shell.CancelledException e) {
+            } catch (KvException | UserException | CancelledException e) {
                 // The nodes are running and may already hold replicas, so removing them would not be a rollback.
-                shell.printInfo(
-                        "The nodes were added, but may not have their replicas yet; run the same command again to continue.");
+                shell.output()
+                        .printInfo(
+                                "The nodes were added, but may not have their replicas yet; run the same command again to continue.");
                 throw e;
             }
         }
         ShardMap map = LocalMembershipManager.committedShardMap(shell);
         printResult(cluster);
         warnIfZoneIsMissing(map);
-        if (!shell.isApplyingTopology()) {
-            IdleNodes.of(map).format(shell.settings().commandPrefix()).forEach(shell::printInfo);
+        if (!shell.session().isApplyingTopology()) {
+            IdleNodes.of(map).format(shell.settings().commandPrefix()).forEach(shell.output()::printInfo);
         }
         return 0;
     }
@@ -165,8 +167,9 @@ public final class NodeAddCommand implements Callable<Integer> {
                 String effect = domain.kind() == FailureDomains.Kind.ZONE
                         ? "it counts as part of its host's zone " + domain.name()
                         : "its host counts as one";
-                shell.printInfo("Unlike other nodes, " + node.name() + " has no zone, so " + effect + "."
-                        + " --zone NAME, or 'zone' in the topology, sets it.");
+                shell.output()
+                        .printInfo("Unlike other nodes, " + node.name() + " has no zone, so " + effect + "."
+                                + " --zone NAME, or 'zone' in the topology, sets it.");
             }
         }
     }
@@ -185,11 +188,11 @@ public final class NodeAddCommand implements Callable<Integer> {
                 // The log is about to be deleted.
                 new LogTail(NodeLauncher.logFile(cluster.dir(), name))
                         .readLastLines(LOG_TAIL_LINES)
-                        .forEach(line -> shell.printInfo(name + " | " + line));
+                        .forEach(line -> shell.output().printInfo(name + " | " + line));
             }
             try {
                 cluster.removeNodeWithoutReplicas(name);
-            } catch (KvException | UserException | Shell.CancelledException e) {
+            } catch (KvException | UserException | CancelledException e) {
                 remaining.add(name);
                 createdFiles.remove(name);
             }
@@ -216,7 +219,7 @@ public final class NodeAddCommand implements Callable<Integer> {
     }
 
     void rebalanceReplicas() {
-        shell.printInfo("Spreading the replicas evenly over all nodes; with --empty, 'node add' moves none.");
+        shell.output().printInfo("Spreading the replicas evenly over all nodes; with --empty, 'node add' moves none.");
         LocalMembershipManager.rebalanceAndWait(
                 shell, "rebalance", shell.connection().admin().addEmptyUnresponsiveNodes(List.of()));
     }
@@ -317,7 +320,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         try {
             registerWithController(name, nodeHost, nodePort);
         } catch (UserException e) {
-            if (e.getCause() instanceof Shell.CancelledException) {
+            if (e.getCause() instanceof CancelledException) {
                 addedNodes.add(name); // The request was sent, so the controller may have registered the node.
             }
             throw e;
@@ -362,8 +365,9 @@ public final class NodeAddCommand implements Callable<Integer> {
         }
         warnIfZoneIsMissing(map);
         RemoteNodeInstructions.printForAddedNode(shell, map, added);
-        try (RowWriter rows = shell.openSingleRowWriter(
-                "node-add", Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid"))) {
+        try (RowWriter rows = shell.output()
+                .openSingleRowWriter(
+                        "node-add", Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid"))) {
             rows.writeRow(name, added.host() + ":" + added.port(), null);
         }
         return 0;
@@ -381,8 +385,8 @@ public final class NodeAddCommand implements Callable<Integer> {
         Column[] columns = {Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid")};
         NodeProcessManager processes = new NodeProcessManager(cluster.dir());
         try (RowWriter rows = names.size() == 1
-                ? shell.openSingleRowWriter("node-add", columns)
-                : shell.openRowWriter("nodes-add", columns)) {
+                ? shell.output().openSingleRowWriter("node-add", columns)
+                : shell.output().openRowWriter("nodes-add", columns)) {
             for (String name : names) {
                 rows.writeRow(name, cluster.topology().node(name).address(), processes.pid(name));
             }

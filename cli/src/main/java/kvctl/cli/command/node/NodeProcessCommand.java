@@ -114,7 +114,7 @@ public final class NodeProcessCommand implements Callable<Integer> {
         return processes.withLock(() -> {
             List<Topology.Node> nodes = filterNodesToChange(processes, selection.nodes());
             if (nodes.isEmpty()) {
-                if (!shell.isTableOutput()) {
+                if (!shell.output().isTableOutput()) {
                     openResultWriter().close();
                 }
                 new FaultReporter(shell)
@@ -150,31 +150,32 @@ public final class NodeProcessCommand implements Callable<Integer> {
      */
     static NodeSelection selectNodes(Shell shell, NodeProcesses processes, List<String> selectors) {
         Topology topology = processes.topology();
-        return shell.retry(
-                shell.settings().requestTimeoutMs(),
-                POLL_INTERVAL_MS,
-                NodeProcessCommand::isRetryableSelectionError,
-                last -> {
-                    Survey survey = processes.pollRunningNodes(STATUS_TIMEOUT_MS);
-                    NodeSelector selector = new NodeSelector(
-                            NodeSelector.clusterInfoFromStatuses(survey, topology), processes.random());
-                    try {
-                        return new NodeSelection(
-                                survey,
-                                selector.select(selectors).stream()
-                                        .map(topology::node)
-                                        .toList());
-                    } catch (UserException e) {
-                        throw e.code() == ExitCode.NO_QUORUM
-                                        && processes instanceof LocalNodeProcesses local
-                                        && !local.dir().running()
-                                ? ClusterDir.noneRuns(
-                                        KvctlHome.locate(shell.console().env()),
-                                        local.dir().name(),
-                                        e)
-                                : e;
-                    }
-                });
+        return shell.cancellation()
+                .retry(
+                        shell.settings().requestTimeoutMs(),
+                        POLL_INTERVAL_MS,
+                        NodeProcessCommand::isRetryableSelectionError,
+                        last -> {
+                            Survey survey = processes.pollRunningNodes(STATUS_TIMEOUT_MS);
+                            NodeSelector selector = new NodeSelector(
+                                    NodeSelector.clusterInfoFromStatuses(survey, topology), processes.random());
+                            try {
+                                return new NodeSelection(
+                                        survey,
+                                        selector.select(selectors).stream()
+                                                .map(topology::node)
+                                                .toList());
+                            } catch (UserException e) {
+                                throw e.code() == ExitCode.NO_QUORUM
+                                                && processes instanceof LocalNodeProcesses local
+                                                && !local.dir().running()
+                                        ? ClusterDir.noneRuns(
+                                                KvctlHome.locate(shell.console().env()),
+                                                local.dir().name(),
+                                                e)
+                                        : e;
+                            }
+                        });
     }
 
     private static boolean isRetryableSelectionError(RuntimeException failure) {
@@ -308,14 +309,15 @@ public final class NodeProcessCommand implements Callable<Integer> {
     }
 
     private RowWriter openResultWriter() {
-        return shell.openRowWriter(
-                "node-" + action.commandName(),
-                Column.ofText("node"),
-                Column.ofText("state"),
-                Column.ofInteger("old_pid"),
-                Column.ofInteger("new_pid"),
-                Column.ofText("leaders_lost"),
-                Column.ofText("without_quorum"));
+        return shell.output()
+                .openRowWriter(
+                        "node-" + action.commandName(),
+                        Column.ofText("node"),
+                        Column.ofText("state"),
+                        Column.ofInteger("old_pid"),
+                        Column.ofInteger("new_pid"),
+                        Column.ofText("leaders_lost"),
+                        Column.ofText("without_quorum"));
     }
 
     private void printRows(
@@ -343,7 +345,7 @@ public final class NodeProcessCommand implements Callable<Integer> {
                 action.inverse() != null && usesQuorums ? diagnose(processes, before.mapOr(topology)) : null;
         List<GroupDiagnosis> lost = diagnosis == null ? List.of() : findGroupsWithoutMajority(diagnosis, names);
         FaultReporter reporter = new FaultReporter(shell);
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             reporter.print(DiagnosisText.list(names, "and") + (names.size() == 1 ? " was " : " were ")
                     + action.pastTense() + ".");
         } else {
@@ -353,30 +355,31 @@ public final class NodeProcessCommand implements Callable<Integer> {
                     before,
                     lost.stream().map(GroupDiagnosis::name).toList());
         }
-        if (diagnosis != null && (shell.isTableOutput() || !lost.isEmpty())) {
-            reporter.print(shell.describe(diagnosis).effect());
+        if (diagnosis != null && (shell.output().isTableOutput() || !lost.isEmpty())) {
+            reporter.print(shell.output().describe(diagnosis).effect());
         }
         if (action.inverse() != null) {
             reporter.printUndo(action.inverse().commandName() + " " + String.join(" ", names));
-        } else if (shell.isTableOutput() && action != ProcessAction.RESTART && waitMs > 0) {
+        } else if (shell.output().isTableOutput() && action != ProcessAction.RESTART && waitMs > 0) {
             reporter.printRemainingProblems();
         }
         IntPredicate hasData = id -> processes.stateOf(topology.node(id).name()).alive();
         if (topology.isInMemory()
                 && lost.stream().anyMatch(group -> !GroupDiagnosis.isMajority(group.group(), hasData))) {
             boolean hasSurvivor = topology.present().stream().anyMatch(node -> hasData.test(node.id()));
-            shell.printInfo("Their data was in memory and is lost. "
-                    + (hasSurvivor
-                            ? "This recovers what the other nodes have:\n  "
-                                    + shell.settings().commandPrefix() + " cluster recover"
-                            : "To start again empty: kvctl cluster down, then kvctl cluster up."));
+            shell.output()
+                    .printInfo("Their data was in memory and is lost. "
+                            + (hasSurvivor
+                                    ? "This recovers what the other nodes have:\n  "
+                                            + shell.settings().commandPrefix() + " cluster recover"
+                                    : "To start again empty: kvctl cluster down, then kvctl cluster up."));
         }
     }
 
     private Diagnosis diagnose(NodeProcesses processes, ShardMap known) {
         try (KvClient client = processes.openClient()) {
             client.setRequestTimeout(Duration.ofMillis(ClusterView.NODE_TIMEOUT_MS));
-            return shell.await(processes.diagnoser().diagnose(client, known));
+            return shell.cancellation().await(processes.diagnoser().diagnose(client, known));
         }
     }
 

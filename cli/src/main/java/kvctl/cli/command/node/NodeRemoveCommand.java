@@ -60,7 +60,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
         LocalMembershipManager cluster = shell.selection().isRemote() ? null : new LocalMembershipManager(shell);
         boolean wasRemoved = cluster != null && !cluster.hasLeftoversOfRemovedNode(name) && wasRemoved(cluster);
         if (wasRemoved) {
-            shell.printInfo("Node '" + name + "' was already removed.");
+            shell.output().printInfo("Node '" + name + "' was already removed.");
         } else if (cluster == null || !cluster.hasLeftoversOfRemovedNode(name)) {
             removeFromCluster();
             if (cluster == null) {
@@ -74,15 +74,16 @@ final class NodeRemoveCommand implements Callable<Integer> {
             });
         }
         if (cluster != null && !wasRemoved) {
-            shell.printInfo(
-                    "Removed node '" + name + "' from the cluster, stopped it and deleted its data. Remaining nodes: "
+            shell.output()
+                    .printInfo("Removed node '" + name
+                            + "' from the cluster, stopped it and deleted its data. Remaining nodes: "
                             + String.join(
                                     ", ",
                                     cluster.topology().present().stream()
                                             .map(Topology.Node::name)
                                             .toList()) + ".");
         }
-        try (RowWriter rows = shell.openConfirmationRowWriter("node-remove", Column.ofText("node"))) {
+        try (RowWriter rows = shell.output().openConfirmationRowWriter("node-remove", Column.ofText("node"))) {
             rows.writeRow(name);
         }
         return 0;

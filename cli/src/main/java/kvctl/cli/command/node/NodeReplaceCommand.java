@@ -88,7 +88,7 @@ final class NodeReplaceCommand implements Callable<Integer> {
                     .partlyDone(true);
         }
         try (RowWriter rows =
-                shell.openSingleRowWriter("node-replace", Column.ofText("node"), Column.ofInteger("pid"))) {
+                shell.output().openSingleRowWriter("node-replace", Column.ofText("node"), Column.ofInteger("pid"))) {
             rows.writeRow(name, new NodeProcessManager(cluster.dir()).pid(name));
         }
         return 0;

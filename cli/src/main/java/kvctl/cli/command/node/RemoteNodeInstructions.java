@@ -17,50 +17,62 @@ final class RemoteNodeInstructions {
 
     static void printForAddedNode(Shell shell, ShardMap map, ShardMap.Node node) {
         String name = node.name();
-        shell.printInfo("Add this line at the end of the nodes in topology.yaml, where it must be number "
-                + node.nodeId() + ":");
-        shell.printInfo("  " + name + ": { host: " + node.host() + ", port: " + node.port()
-                + (node.zone().isEmpty() ? "" : ", zone: " + node.zone()) + ", added: true }");
+        shell.output()
+                .printInfo("Add this line at the end of the nodes in topology.yaml, where it must be number "
+                        + node.nodeId() + ":");
+        shell.output()
+                .printInfo("  " + name + ": { host: " + node.host() + ", port: " + node.port()
+                        + (node.zone().isEmpty() ? "" : ", zone: " + node.zone()) + ", added: true }");
         if (node.nodeId() > map.nodes().size()) {
-            shell.printInfo("If a removed node has the same name, rename that one to " + name + ".removed-NUMBER, where"
-                    + " NUMBER is its position among the nodes. Rename it in controller: and groups: too.");
+            shell.output()
+                    .printInfo(
+                            "If a removed node has the same name, rename that one to " + name + ".removed-NUMBER, where"
+                                    + " NUMBER is its position among the nodes. Rename it in controller: and groups: too.");
         }
         Credentials credentials = shell.connection().targetCluster().credentials();
         boolean hasTls = credentials.folder() != null;
         boolean hasTokens = !credentials.token().isEmpty();
         if (hasTls) {
-            shell.printInfo("Issue its certificate where ca-key.pem is:");
-            shell.printInfo("  kvctl cluster certs -f topology.yaml");
+            shell.output().printInfo("Issue its certificate where ca-key.pem is:");
+            shell.output().printInfo("  kvctl cluster certs -f topology.yaml");
         }
         List<String> secrets = DeploymentBundle.secretFileNames(name, hasTls, hasTokens);
-        shell.printInfo("Copy topology.yaml to " + node.host()
-                + (secrets.isEmpty()
-                        ? "."
-                        : ", and these files to the directory certs next to it: " + String.join(" ", secrets)));
+        shell.output()
+                .printInfo("Copy topology.yaml to " + node.host()
+                        + (secrets.isEmpty()
+                                ? "."
+                                : ", and these files to the directory certs next to it: " + String.join(" ", secrets)));
         if (hasTokens) {
-            shell.printInfo("If the cluster has a read.token, copy that file too.");
+            shell.output().printInfo("If the cluster has a read.token, copy that file too.");
         }
-        shell.printInfo("Start the node in the directory of topology.yaml:");
-        shell.printInfo("  kvctl node run --topology topology.yaml --node " + name + " --data " + name
-                + (hasTls ? " --tls certs" : "") + (hasTokens ? " --tokens certs" : "")
-                + (hasTls && hasTokens ? "" : " --insecure"));
+        shell.output().printInfo("Start the node in the directory of topology.yaml:");
+        shell.output()
+                .printInfo("  kvctl node run --topology topology.yaml --node " + name + " --data " + name
+                        + (hasTls ? " --tls certs" : "") + (hasTokens ? " --tokens certs" : "")
+                        + (hasTls && hasTokens ? "" : " --insecure"));
         if (hasTls && hasTokens) {
-            shell.printInfo("With systemd, put the files and the exported unit into /etc/kvctl instead, and run:");
-            SystemdExporter.startCommands(name).forEach(command -> shell.printInfo("  " + command));
+            shell.output()
+                    .printInfo("With systemd, put the files and the exported unit into /etc/kvctl instead, and run:");
+            SystemdExporter.startCommands(name)
+                    .forEach(command -> shell.output().printInfo("  " + command));
         }
-        shell.printInfo("When the node runs, give it its share of the replicas:");
+        shell.output().printInfo("When the node runs, give it its share of the replicas:");
         List<String> commands = new ArrayList<>(IdleNodes.of(map).commands());
         commands.remove(REBALANCE);
         commands.add(REBALANCE);
-        commands.forEach(command -> shell.printInfo("  " + shell.settings().commandPrefix() + " " + command));
+        commands.forEach(
+                command -> shell.output().printInfo("  " + shell.settings().commandPrefix() + " " + command));
         if (commands.size() > 1) {
-            shell.printInfo(IdleNodes.of(map).description());
+            shell.output().printInfo(IdleNodes.of(map).description());
         }
     }
 
     static void printForRemovedNode(Shell shell, String name) {
-        shell.printInfo("Removed node '" + name + "' from the cluster. Stop it on its machine, and delete its data.");
-        shell.printInfo("Keep its entry in the topology, because the ids of the other nodes depend on it. Add"
-                + " 'removed: true' to that entry, and change nothing else in it.");
+        shell.output()
+                .printInfo(
+                        "Removed node '" + name + "' from the cluster. Stop it on its machine, and delete its data.");
+        shell.output()
+                .printInfo("Keep its entry in the topology, because the ids of the other nodes depend on it. Add"
+                        + " 'removed: true' to that entry, and change nothing else in it.");
     }
 }

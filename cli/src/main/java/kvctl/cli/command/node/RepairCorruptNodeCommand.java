@@ -78,15 +78,17 @@ final class RepairCorruptNodeCommand implements Callable<Integer> {
             }
             return null;
         });
-        try (RowWriter rows = shell.openSingleRowWriter(
-                "cluster-repair",
-                Column.ofText("node"),
-                Column.ofText("set_aside"),
-                Column.ofDurationMs("took_ms", "TIME"))) {
+        try (RowWriter rows = shell.output()
+                .openSingleRowWriter(
+                        "cluster-repair",
+                        Column.ofText("node"),
+                        Column.ofText("set_aside"),
+                        Column.ofDurationMs("took_ms", "TIME"))) {
             rows.writeRow(name, quarantineDir.toString(), (System.nanoTime() - startNs) / 1_000_000);
         }
-        shell.printInfo(name + " has copied everything from the others. The old data is in " + quarantineDir
-                + "; delete it when you no longer need it.");
+        shell.output()
+                .printInfo(name + " has copied everything from the others. The old data is in " + quarantineDir
+                        + "; delete it when you no longer need it.");
         return 0;
     }
 

@@ -119,9 +119,9 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
     }
 
     private void printRepairs(List<CompletedRepair> repairs) {
-        if (!shell.isTableOutput()) {
-            try (RowWriter rows =
-                    shell.openRowWriter("mend", Column.ofText("what"), Column.ofText("done"), Column.ofText("fault"))) {
+        if (!shell.output().isTableOutput()) {
+            try (RowWriter rows = shell.output()
+                    .openRowWriter("mend", Column.ofText("what"), Column.ofText("done"), Column.ofText("fault"))) {
                 repairs.forEach(each -> rows.writeRow(each.target(), each.action(), each.fault()));
             }
             return;

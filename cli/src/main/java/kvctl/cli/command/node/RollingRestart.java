@@ -84,7 +84,7 @@ final class RollingRestart implements AutoCloseable {
         for (Topology.Node node : remaining) {
             awaitOthersCaughtUp(node, nodes, waitMs);
             transferLeaderships(node.id());
-            shell.throwIfCancelled();
+            shell.cancellation().throwIfCancelled();
             boolean isLast = node.equals(remaining.get(remaining.size() - 1));
             processes.restart(List.of(node), () -> {}, isLast ? waitMs : Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS));
             restarted.add(node.id());
@@ -128,8 +128,10 @@ final class RollingRestart implements AutoCloseable {
     /** Polls the status of all nodes. If none responds, the view takes its groups from the stored topology. */
     private ClusterView pollCluster(long nodeTimeoutMs) {
         client.setRequestTimeout(Duration.ofMillis(Math.max(nodeTimeoutMs, MIN_REQUEST_TIMEOUT_MS)));
-        return shell.await(
-                processes.diagnoser().fetchView(client, processes.topology().shardMap(), nodeTimeoutMs));
+        return shell.cancellation()
+                .await(processes
+                        .diagnoser()
+                        .fetchView(client, processes.topology().shardMap(), nodeTimeoutMs));
     }
 
     private static int countLedGroups(ClusterView view, int nodeId) {
@@ -174,8 +176,9 @@ final class RollingRestart implements AutoCloseable {
         if (proceedAnyway) {
             // The user already knows of a fault or a stopped node, but may not know of a copy.
             if (!wait.isBlocked() && check.now().upNodeCount() > 0) {
-                shell.printInfo(name + " is not ready: " + blocker.reason() + ". Writes may wait until " + next.name()
-                        + " is back.");
+                shell.output()
+                        .printInfo(name + " is not ready: " + blocker.reason() + ". Writes may wait until "
+                                + next.name() + " is back.");
             }
             return;
         }
@@ -227,23 +230,27 @@ final class RollingRestart implements AutoCloseable {
             return before;
         }
         try {
-            shell.await(client.admin()
-                    .transferLeadershipAsync(group.groupId(), next.info().nodeId()));
+            shell.cancellation()
+                    .await(client.admin()
+                            .transferLeadershipAsync(
+                                    group.groupId(), next.info().nodeId()));
         } catch (KvException e) {
             // The leadership transfer failed. Either the node is no longer the leader, or it will retry the transfer
             // itself during its shutdown.
             return pollCluster();
         }
         List<Integer> pendingLeaderIds = List.of(0, nodeId);
-        ClusterView view = shell.pollUntil(
-                Math.max(LEADER_TRANSFER_TIMEOUT_MS, shell.settings().requestTimeoutMs()),
-                POLL_INTERVAL_MS,
-                this::pollCluster,
-                now -> !pendingLeaderIds.contains(now.leaderId(group.groupId())));
+        ClusterView view = shell.cancellation()
+                .pollUntil(
+                        Math.max(LEADER_TRANSFER_TIMEOUT_MS, shell.settings().requestTimeoutMs()),
+                        POLL_INTERVAL_MS,
+                        this::pollCluster,
+                        now -> !pendingLeaderIds.contains(now.leaderId(group.groupId())));
         int leaderId = view.leaderId(group.groupId());
         if (!pendingLeaderIds.contains(leaderId)) {
-            shell.printInfo(group.name() + ": " + view.node(leaderId).info().name() + " now leads instead of "
-                    + before.node(nodeId).info().name());
+            shell.output()
+                    .printInfo(group.name() + ": " + view.node(leaderId).info().name() + " now leads instead of "
+                            + before.node(nodeId).info().name());
         }
         return view;
     }

@@ -19,7 +19,8 @@ record FallbackBackup(Path file, BackupSummary summary) {
             throw UserException.usage(file + " is not a regular file, but --backup reads it twice.", null);
         }
         return new FallbackBackup(
-                file, shell.callCancellably(() -> BackupSummary.verifyAndSummarize(file, file.toString())));
+                file,
+                shell.cancellation().callCancellably(() -> BackupSummary.verifyAndSummarize(file, file.toString())));
     }
 
     /**
@@ -45,16 +46,18 @@ record FallbackBackup(Path file, BackupSummary summary) {
         shards.removeIf(shard -> summary.version(shard) <= saved.version(shard));
         String source = file + ", a backup of '" + summary.header().cluster() + "' taken at " + summary.formatTime();
         summary.forEachBlock(file, file.toString(), shards::contains, block -> {
-            shell.throwIfCancelled();
+            shell.cancellation().throwIfCancelled();
             out.write(block);
             if (block instanceof BackupBlock.ShardStart start) {
                 out.write(new BackupBlock.IncompleteShard(start.id(), source));
             }
         });
         if (!isSameCluster && !saved.isComplete()) {
-            shell.printWarning(file + " may be from an earlier cluster, so it supplies only shards that no node has.");
+            shell.output()
+                    .printWarning(
+                            file + " may be from an earlier cluster, so it supplies only shards that no node has.");
         } else if (shards.isEmpty()) {
-            shell.printInfo(file + " is not used, because the nodes' copies are at least as new.");
+            shell.output().printInfo(file + " is not used, because the nodes' copies are at least as new.");
         }
     }
 }

@@ -65,11 +65,12 @@ final class LocalRecovery {
         if (topology.isInMemory() && (view == null || !hasKeys(view))) {
             LocalNodeProcesses.killAll(dir); // A restarted node would wait for the data of running ones.
         } else if (hasLostDisks(view)) {
-            shell.printInfo("The cluster has lost data since an interrupted recovery, whose files stay in "
-                    + committed.finish().root() + ".");
+            shell.output()
+                    .printInfo("The cluster has lost data since an interrupted recovery, whose files stay in "
+                            + committed.finish().root() + ".");
             return null;
         }
-        shell.printInfo("Finishing the interrupted recovery of '" + dir.name() + "'.");
+        shell.output().printInfo("Finishing the interrupted recovery of '" + dir.name() + "'.");
         return start(
                 committed,
                 BackupSummary.verifyAndSummarize(
@@ -108,7 +109,7 @@ final class LocalRecovery {
             long lifetimeId = topology.isInMemory()
                     ? 0
                     : new NewClusterBuilder(shell, recovery).build(next, summary, options.waitMs());
-            shell.throwIfCancelled();
+            shell.cancellation().throwIfCancelled();
             committed = recovery.commit(next, lifetimeId);
         } finally {
             if (!recovery.newCluster().exists()) {
@@ -128,8 +129,9 @@ final class LocalRecovery {
         }
         requireLoss(QuorumLoss.detect(view, dir).groups(), List.of());
         RemainingData.Saved saved = data.saveFromNodes(view, recovery.backupFile());
-        saved.warnings().forEach(shell::printWarning);
-        shell.printWarning("The data is in memory, so any write since the start of this command may be lost too.");
+        saved.warnings().forEach(shell.output()::printWarning);
+        shell.output()
+                .printWarning("The data is in memory, so any write since the start of this command may be lost too.");
         confirm(saved.summary());
         return saved;
     }
@@ -150,7 +152,7 @@ final class LocalRecovery {
             NodeSecurityCheck.run(dir, topology, topology.present());
             preview = data.saveFromDisks(disks, recovery.backupFile());
         }
-        preview.warnings().forEach(shell::printWarning);
+        preview.warnings().forEach(shell.output()::printWarning);
         confirm(preview.summary());
         LocalNodeProcesses.killAll(dir);
         topology.present()
@@ -162,8 +164,8 @@ final class LocalRecovery {
         try (SurvivingDisks disks = SurvivingDisks.read(shell, dir, topology)) {
             RemainingData.Saved saved = data.saveFromDisks(disks, recovery.backupFile());
             if (!preview.warnings().containsAll(saved.warnings())) {
-                shell.printWarning("The nodes have been stopped, and their disks now give another result.");
-                saved.warnings().forEach(shell::printWarning);
+                shell.output().printWarning("The nodes have been stopped, and their disks now give another result.");
+                saved.warnings().forEach(shell.output()::printWarning);
                 confirm(saved.summary());
             }
             return saved;
@@ -178,7 +180,7 @@ final class LocalRecovery {
 
     private void requireLoss(List<String> lostGroups, List<String> lostNodes) {
         if (!lostGroups.isEmpty()) {
-            shell.printInfo(QuorumLoss.describeGroups(lostGroups));
+            shell.output().printInfo(QuorumLoss.describeGroups(lostGroups));
             return;
         }
         if (options.isForced()) {
@@ -201,7 +203,7 @@ final class LocalRecovery {
     }
 
     private void confirm(BackupSummary summary) {
-        shell.printInfo(data.describeTotal(summary));
+        shell.output().printInfo(data.describeTotal(summary));
         String question = "Rebuild '" + dir.name() + "' with " + Words.formatLargeCount(summary.keys(), "key") + "?";
         if (!options.isConfirmed() && !ConfirmPrompt.confirm(shell, question)) {
             throw new UserException(

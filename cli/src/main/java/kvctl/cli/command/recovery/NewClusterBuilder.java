@@ -74,8 +74,8 @@ final class NewClusterBuilder implements NodeStartupCoordinator.ProgressListener
             NodeStartupCoordinator boot = new NodeStartupCoordinator(
                     dir, moved, new NodeLauncher(dir, launch, shell.console().env()), this);
             boot.start(moved.present());
-            boot.awaitReady(waitMs, shell::isCancelled);
-            shell.throwIfCancelled();
+            boot.awaitReady(waitMs, shell.cancellation()::isCancelled);
+            shell.cancellation().throwIfCancelled();
         }
     }
 

@@ -72,9 +72,9 @@ final class RecoverClusterCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        shell.rejectRawFormat("cluster-recover");
+        shell.output().rejectRawFormat("cluster-recover");
         if (name != null) {
-            shell.applySettings(shell.settings().withCluster(name));
+            shell.session().applySettings(shell.settings().withCluster(name));
             shell.requireBuiltInStore("cluster recover");
         }
         long waitMs = LocalNodeProcesses.startTimeoutMs(shell, wait);
@@ -87,7 +87,7 @@ final class RecoverClusterCommand implements Callable<Integer> {
             return 0;
         }
         ClusterDir dir = shell.selection().localCluster();
-        shell.applySettings(shell.settings().withCluster(dir.name()));
+        shell.session().applySettings(shell.settings().withCluster(dir.name()));
         return ClusterLock.withLockForRecovery(shell, dir, () -> {
             recoverLocalCluster(dir, data, new LocalRecovery.Options(yes, force, waitMs));
             return 0;
@@ -100,7 +100,7 @@ final class RecoverClusterCommand implements Callable<Integer> {
         ClusterView view = fetchViewIfRunning(dir);
         LocalRecovery.Result result = recovery.resume(view);
         if (result != null) {
-            result.summary().warnings().forEach(shell::printWarning);
+            result.summary().warnings().forEach(shell.output()::printWarning);
         } else {
             if (view != null && recovery.hasRemoteNodes(view.map())) {
                 saveDeployedCluster(view, data);
@@ -112,10 +112,11 @@ final class RecoverClusterCommand implements Callable<Integer> {
             }
             result = recovery.run(view);
         }
-        shell.printInfo("Cluster '" + dir.name() + "' is running again.");
+        shell.output().printInfo("Cluster '" + dir.name() + "' is running again.");
         printResult(result.summary(), result.kept().backupFile());
-        shell.printInfo("The old files and the saved keys stay here until you delete them:\n"
-                + result.kept().root());
+        shell.output()
+                .printInfo("The old files and the saved keys stay here until you delete them:\n"
+                        + result.kept().root());
     }
 
     private void reportHealthyCluster(ClusterDir dir) {
@@ -128,7 +129,7 @@ final class RecoverClusterCommand implements Callable<Integer> {
                             + shell.settings().commandPrefix() + " restore " + CliText.quoteForHint(backup.toString())
                             + " --missing");
         }
-        shell.printInfo(message);
+        shell.output().printInfo(message);
         openResult().close();
     }
 
@@ -153,11 +154,12 @@ final class RecoverClusterCommand implements Callable<Integer> {
         Path file = PlatformFiles.findUnusedNumberedPath(Path.of(baseName + ".backup"));
         RemainingData.Saved saved = data.saveFromNodes(view, file);
         if (!lost.unresponsive().isEmpty()) {
-            shell.printWarning("No response from " + String.join(", ", lost.unresponsive())
-                    + ". Start every node that still has its disk, and run this command again.");
+            shell.output()
+                    .printWarning("No response from " + String.join(", ", lost.unresponsive())
+                            + ". Start every node that still has its disk, and run this command again.");
         }
-        saved.warnings().forEach(shell::printWarning);
-        shell.printInfo(data.describeTotal(saved.summary()));
+        saved.warnings().forEach(shell.output()::printWarning);
+        shell.output().printInfo(data.describeTotal(saved.summary()));
         printResult(saved.summary(), file);
         // Every change of nodes or groups raises the revision.
         printRemainingSteps(
@@ -181,19 +183,20 @@ final class RecoverClusterCommand implements Callable<Integer> {
         steps.add("Stop all nodes. On every machine, even one that returns later, move away the data directory and"
                 + " the files origin and origin.copy if they are next to it.");
         steps.add("Start all nodes, and load the keys before you start the clients:" + kvctl + "restore " + file);
-        shell.printWarning("The keys are saved in " + file + ". To finish the recovery:");
+        shell.output().printWarning("The keys are saved in " + file + ". To finish the recovery:");
         for (int i = 0; i < steps.size(); i++) {
-            shell.printWarning((i + 1) + ". " + steps.get(i));
+            shell.output().printWarning((i + 1) + ". " + steps.get(i));
         }
     }
 
     private RowWriter openResult() {
-        return shell.openRowWriter(
-                "cluster-recover",
-                Column.ofText("cluster"),
-                Column.ofInteger("keys"),
-                Column.ofText("incomplete"),
-                Column.ofText("missing"));
+        return shell.output()
+                .openRowWriter(
+                        "cluster-recover",
+                        Column.ofText("cluster"),
+                        Column.ofInteger("keys"),
+                        Column.ofText("incomplete"),
+                        Column.ofText("missing"));
     }
 
     private void printResult(BackupSummary summary, Path file) {

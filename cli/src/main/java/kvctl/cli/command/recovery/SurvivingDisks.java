@@ -50,7 +50,7 @@ final class SurvivingDisks implements AutoCloseable {
         this.dir = dir;
         this.topology = topology;
         this.map = topology.shardMap();
-        this.staging = new CheckpointStagingDir(dir, shell::throwIfCancelled);
+        this.staging = new CheckpointStagingDir(dir, shell.cancellation()::throwIfCancelled);
     }
 
     /** Copies and reads all data directories. Running nodes are paused briefly, so that the copies are consistent. */
@@ -60,7 +60,7 @@ final class SurvivingDisks implements AutoCloseable {
         try {
             disks.copyFiles();
             for (Topology.Node node : topology.present()) {
-                shell.throwIfCancelled();
+                shell.cancellation().throwIfCancelled();
                 disks.readNode(node);
             }
             return disks;
@@ -215,7 +215,7 @@ final class SurvivingDisks implements AutoCloseable {
             Response.Page page = snapshot.readPage(new byte[0], Limits.TARGET_PAGE_BYTES);
             out.write(new BackupBlock.ShardStart(shard, page.shardVersion()));
             while (true) {
-                shell.throwIfCancelled();
+                shell.cancellation().throwIfCancelled();
                 out.write(new BackupBlock.Rows(page.rows()));
                 keys += page.rows().size();
                 progress.update(keys, KeyProgress.UNKNOWN_TOTAL);

@@ -16,6 +16,7 @@ import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CancelledException;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.HelpOverview;
 import kvctl.cli.core.shell.Shell;
@@ -79,7 +80,7 @@ public final class MetaCommands {
         exitCode = 0;
         try {
             dispatch(text, line);
-        } catch (UserException | InvalidPathException | Shell.CancelledException e) {
+        } catch (UserException | InvalidPathException | CancelledException e) {
             exitCode = shell.errorReporter().report(e);
         }
         return exitCode;
@@ -141,7 +142,7 @@ public final class MetaCommands {
         String next = value != null ? value : repl.settings().isOn(setting) ? "off" : "on";
         repl.settings().set(setting, next);
         applySetting(setting);
-        shell.printInfo(setting + " is " + repl.settings().get(setting));
+        shell.output().printInfo(setting + " is " + repl.settings().get(setting));
     }
 
     private void showOrSetFormat(@Nullable String value) {
@@ -149,7 +150,7 @@ public final class MetaCommands {
             repl.settings().set("format", value);
             applySetting("format");
         }
-        shell.printInfo("format is " + repl.settings().get("format"));
+        shell.output().printInfo("format is " + repl.settings().get("format"));
     }
 
     /** Applies the current value of a setting to the shell or the line reader, if that component holds its own copy. */
@@ -158,19 +159,32 @@ public final class MetaCommands {
         switch (name) {
             case "suggest" -> repl.setSuggestionsEnabled(settings.isOn("suggest"));
             case "vertical" ->
-                shell.setBaseSettings(shell.baseSettings()
-                        .withOutput(shell.baseSettings().output().withVerticalLayout(settings.isOn("vertical"))));
+                shell.session()
+                        .setBaseSettings(shell.session()
+                                .baseSettings()
+                                .withOutput(shell.session()
+                                        .baseSettings()
+                                        .output()
+                                        .withVerticalLayout(settings.isOn("vertical"))));
             case "format" ->
-                shell.setBaseSettings(
-                        shell.baseSettings().withFormat(ReplSettings.parseFormat(settings.get("format"))));
+                shell.session()
+                        .setBaseSettings(shell.session()
+                                .baseSettings()
+                                .withFormat(ReplSettings.parseFormat(settings.get("format"))));
             case "timeout" ->
-                shell.setBaseSettings(shell.baseSettings().withTimeout(Durations.parseMs(settings.get("timeout"))));
+                shell.session()
+                        .setBaseSettings(
+                                shell.session().baseSettings().withTimeout(Durations.parseMs(settings.get("timeout"))));
             case "read" ->
-                shell.setBaseSettings(
-                        shell.baseSettings().withReadMode(ReplSettings.parseReadLevel(settings.get("read"))));
+                shell.session()
+                        .setBaseSettings(shell.session()
+                                .baseSettings()
+                                .withReadMode(ReplSettings.parseReadLevel(settings.get("read"))));
             case "ack" ->
-                shell.setBaseSettings(
-                        shell.baseSettings().withAckMode(ReplSettings.parseAckLevel(settings.get("ack"))));
+                shell.session()
+                        .setBaseSettings(shell.session()
+                                .baseSettings()
+                                .withAckMode(ReplSettings.parseAckLevel(settings.get("ack"))));
             default -> {}
         }
     }
@@ -181,8 +195,8 @@ public final class MetaCommands {
             applySetting(args[1]);
             return;
         }
-        try (RowWriter rows = shell.openRowWriter(
-                "settings", Column.ofText("name"), Column.ofText("value"), Column.ofText("default"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter("settings", Column.ofText("name"), Column.ofText("value"), Column.ofText("default"))) {
             for (String[] row : repl.settings().toTableRows()) {
                 if (args.length == 1 || row[0].equals(args[1])) {
                     rows.writeRow(row[0], row[1], row[2]);
@@ -228,13 +242,13 @@ public final class MetaCommands {
             }
         }
         if (file == null) {
-            shell.printInfo("results go to the terminal");
+            shell.output().printInfo("results go to the terminal");
             return;
         }
         try {
             OutputStream fileStream = new BufferedOutputStream(Files.newOutputStream(Path.of(file)));
             terminalTarget = console.redirectOutput(new Console.OutputDestination(fileStream, false));
-            shell.printInfo("results go to " + file + "; \\o stops this");
+            shell.output().printInfo("results go to " + file + "; \\o stops this");
         } catch (IOException e) {
             throw UserException.usage("Cannot write " + file + ": " + FileErrorMessages.reason(e) + ".", null);
         }
@@ -259,13 +273,14 @@ public final class MetaCommands {
                 text.substring(tokens.get(hasInterval ? 2 : 1).start()));
         Tokenizer.TokenizedLine watched = Tokenizer.tokenize(command);
         Console console = shell.console();
-        while (!shell.isCancelled()) {
+        while (!shell.cancellation().isCancelled()) {
             if (!repl.isDumbTerminal() && console.isStdoutTty()) {
                 clearScreen();
             }
             LocalTime now = LocalTime.now().truncatedTo(ChronoUnit.SECONDS);
-            shell.printInfo(
-                    "every " + Durations.format(intervalMs) + ": " + command + "   " + now + "   Ctrl-C to stop");
+            shell.output()
+                    .printInfo("every " + Durations.format(intervalMs) + ": " + command + "   " + now
+                            + "   Ctrl-C to stop");
             exitCode = repl.runRegularCommand(command, watched);
             if (exitCode == ExitCode.USAGE.code()) {
                 // Only a usage error stops the \watch loop. Any other error may be the condition that the user is
@@ -273,8 +288,8 @@ public final class MetaCommands {
                 return;
             }
             try {
-                shell.sleep(intervalMs);
-            } catch (Shell.CancelledException e) {
+                shell.cancellation().sleep(intervalMs);
+            } catch (CancelledException e) {
                 return; // Ctrl-C is the normal way to stop a watch, so it is not reported as an error.
             }
         }
@@ -294,7 +309,7 @@ public final class MetaCommands {
                     .start();
             int exitCode = process.waitFor();
             if (exitCode != 0) {
-                shell.printInfo("exit code " + exitCode);
+                shell.output().printInfo("exit code " + exitCode);
             }
             return exitCode;
         } catch (IOException e) {
@@ -322,7 +337,7 @@ public final class MetaCommands {
                 }
                 String edited = Bytes.toText(Files.readAllBytes(file)).strip();
                 if (!edited.isEmpty()) {
-                    shell.printInfo(edited);
+                    shell.output().printInfo(edited);
                     history.add(edited);
                     repl.runInput(edited);
                 }

@@ -63,12 +63,12 @@ public final class RecordSessionCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        if (!shell.isRepl()) {
+        if (!shell.session().isRepl()) {
             throw UserException.usage(
                     "'record' works only in the REPL, where it records what you type.",
                     "run kvctl to open the REPL, then type: record on");
         }
-        SessionRecorder recorder = shell.replListener() instanceof SessionRecorder running ? running : null;
+        SessionRecorder recorder = shell.session().replListener() instanceof SessionRecorder running ? running : null;
         if (action == null) {
             shell.console().println(recorder == null ? "off" : "on: " + recorder.describeRecordingStatus());
         } else if (action.equals("on")) {
@@ -79,11 +79,11 @@ public final class RecordSessionCommand implements Callable<Integer> {
                         "record off");
             }
             SessionRecorder newRecorder = new SessionRecorder(shell, file);
-            shell.setReplListener(newRecorder);
-            shell.printInfo("recording to " + newRecorder.file() + "; record off stops it");
+            shell.session().setReplListener(newRecorder);
+            shell.output().printInfo("recording to " + newRecorder.file() + "; record off stops it");
         } else if (action.equals("off") && file == null) {
             if (recorder == null) {
-                shell.printInfo("Recording is off.");
+                shell.output().printInfo("Recording is off.");
             } else {
                 recorder.onReplExit();
             }

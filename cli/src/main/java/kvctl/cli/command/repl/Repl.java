@@ -16,6 +16,7 @@ import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.ReplListener;
 import kvctl.cli.core.shell.ScriptPosition;
+import kvctl.cli.core.shell.SessionState;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.SignalDispatcher;
 import kvctl.cli.core.shell.SignalDispatcher.Event;
@@ -87,15 +88,17 @@ public final class Repl {
     Repl(Shell shell, CommandRunner commands, Terminal terminal) {
         this.shell = shell;
         this.commands = commands;
-        this.settings = new ReplSettings(shell.baseSettings());
+        this.settings = new ReplSettings(shell.session().baseSettings());
         this.terminal = terminal;
         this.dumb = terminal.getType().startsWith(Terminal.TYPE_DUMB);
-        this.poller = new ReplClusterPoller(shell.console().env(), shell.baseSettings(), this::onClusterStatusPolled);
+        this.poller = new ReplClusterPoller(
+                shell.console().env(), shell.session().baseSettings(), this::onClusterStatusPolled);
 
         this.reader = createLineReader();
         this.metaCommands = new MetaCommands(shell, this, commands);
-        shell.enterReplMode();
-        shell.setInterruptPolicy(InterruptPolicy.QUICK); // Discards the policy of the command that opened the REPL.
+        shell.session().enterReplMode();
+        shell.cancellation()
+                .setInterruptPolicy(InterruptPolicy.QUICK); // Discards the policy of the command that opened the REPL.
         shell.console().setTerminal(terminal);
     }
 
@@ -133,7 +136,7 @@ public final class Repl {
     /** Stops the REPL as if the user had quit. May be called from any thread, even while a command is running. */
     private void requestStop() {
         stopRequested = true;
-        shell.cancel();
+        shell.cancellation().cancel();
         Thread thread = replThread;
         // An interrupt would disturb the command's cleanup, and a terminating process limits its wait anyway.
         if (thread != null && (!commandRunning || SignalDispatcher.terminationCode(shell) == null)) {
@@ -242,7 +245,7 @@ public final class Repl {
             PlatformFiles.createPrivateFile(file);
             return file;
         } catch (FileSystemException e) {
-            shell.printInfo("the history is not saved: " + e.getFile() + ": " + FileErrorMessages.reason(e));
+            shell.output().printInfo("the history is not saved: " + e.getFile() + ": " + FileErrorMessages.reason(e));
             return null;
         } catch (IOException e) {
             return null;
@@ -260,7 +263,7 @@ public final class Repl {
         Terminal.SignalHandler previousHandler = terminal.handle(Terminal.Signal.INT, signal -> cancelRunningCommand());
         Attributes attributes = disableControlCharEcho();
         try {
-            while (!stopRequested && !shell.isOutputClosed()) {
+            while (!stopRequested && !shell.output().isOutputClosed()) {
                 pinCurrentCluster();
                 printPendingNotices();
                 updateConsoleSize();
@@ -277,14 +280,14 @@ public final class Repl {
             // Clears a late interrupt from requestStop(), so that it does not affect the cleanup code.
             Thread.interrupted();
             if (!stopRequested) {
-                shell.clearCancellation(); // Ctrl-C during the last command does not concern the REPL's caller.
+                shell.cancellation().clear(); // Ctrl-C during the last command does not concern the REPL's caller.
             }
             poller.close();
             saveHistory();
-            if (shell.replListener() != null) {
-                shell.replListener().onReplExit();
+            if (shell.session().replListener() != null) {
+                shell.session().replListener().onReplExit();
             }
-            shell.leaveReplMode();
+            shell.session().leaveReplMode();
             shell.console().setTerminal(null);
         }
         return ExitCode.OK.code();
@@ -294,8 +297,8 @@ public final class Repl {
     private void pinCurrentCluster() {
         shell.selection().pinCurrent();
         String name = shell.selection().pinnedName();
-        if (shell.baseSettings().cluster() == null && name != null) {
-            shell.setBaseSettings(shell.baseSettings().withCluster(name));
+        if (shell.session().baseSettings().cluster() == null && name != null) {
+            shell.session().setBaseSettings(shell.session().baseSettings().withCluster(name));
             syncPollerWithSelectedCluster();
         }
     }
@@ -356,12 +359,12 @@ public final class Repl {
         try {
             reader.getHistory().save();
         } catch (IOException e) {
-            shell.printInfo("the history was not saved: " + e.getMessage());
+            shell.output().printInfo("the history was not saved: " + e.getMessage());
         }
     }
 
     private void printBanner() {
-        if (shell.baseSettings().isQuiet()) {
+        if (shell.session().baseSettings().isQuiet()) {
             return;
         }
         ReplClusterPoller.PollResult result = poller.latest();
@@ -412,20 +415,20 @@ public final class Repl {
                         || each.parsed().state() == Tokenizer.LineState.INVALID
                         || each.parsed().commentOffset() >= 0)
                 .toList();
-        shell.clearCancellation();
+        shell.cancellation().clear();
         commandRunning = true;
         try {
             boolean proceed = true;
             for (int i = 0; i < all.size() && proceed; i++) {
                 if (all.size() > 1) {
-                    shell.echoCommand(all.get(i).text());
-                    shell.setScriptPosition(ScriptPosition.forCommand("pasted", all.get(i)));
+                    shell.output().echoCommand(all.get(i).text());
+                    shell.session().setScriptPosition(ScriptPosition.forCommand("pasted", all.get(i)));
                 }
                 boolean isExit = isExitCommand(all.get(i).parsed());
                 proceed = !isExit
                         && runAndRecordCommand(all.get(i), CommandHistory.isExcludedFromHistory(text, all.get(i))) == 0
-                        && !shell.isCancelled()
-                        && !shell.isOutputClosed();
+                        && !shell.cancellation().isCancelled()
+                        && !shell.output().isOutputClosed();
                 if (!proceed) {
                     reportSkippedCommands(text, all.subList(i + 1, all.size()));
                 }
@@ -436,7 +439,7 @@ public final class Repl {
         } catch (Console.BrokenPipeException e) {
             return false; // The terminal has been closed.
         } finally {
-            shell.setScriptPosition(null);
+            shell.session().setScriptPosition(null);
             commandRunning = false;
             shell.console().flush();
         }
@@ -472,7 +475,7 @@ public final class Repl {
         TerminalSettings.releaseInput(terminal);
         String text = expandAliases(typed.text());
         Tokenizer.TokenizedLine line = Tokenizer.tokenize(text);
-        ReplListener listener = shell.replListener();
+        ReplListener listener = shell.session().replListener();
         boolean isComment = line.tokens().isEmpty() && line.state() != Tokenizer.LineState.INVALID;
         int prefixTokens = PastedPromptDetector.countPastedPrefixTokens(line.args());
         boolean isMeta = !isComment
@@ -483,13 +486,13 @@ public final class Repl {
             line = Tokenizer.tokenize(text);
         }
         if (!isComment) {
-            shell.resetSettings();
+            shell.session().resetSettings();
             if (listener != null) {
                 listener.onCommandStart();
             }
         }
         int code = isComment ? 0 : isMeta ? metaCommands.run(text, line) : runRegularCommand(text, line);
-        if (listener != null && !isPrivate && listener == shell.replListener()) {
+        if (listener != null && !isPrivate && listener == shell.session().replListener()) {
             listener.onCommandFinish(text, line, isMeta ? 0 : code);
         }
         return code;
@@ -508,7 +511,7 @@ public final class Repl {
                     .report(UserException.usage(
                             Character.toUpperCase(line.error().charAt(0))
                                     + line.error().substring(1) + ".",
-                            text.indexOf('\n') < 0 && !dumb && shell.scriptPosition() == null
+                            text.indexOf('\n') < 0 && !dumb && shell.session().scriptPosition() == null
                                     ? "here\n" + text + "\n" + caret
                                     : null));
         }
@@ -517,12 +520,12 @@ public final class Repl {
             // quote.
             return shell.errorReporter().report(UserException.usage("A quote is opened and never closed.", null));
         }
-        shell.takeLastResult();
+        shell.session().takeLastResult();
         shell.console().markCommandBoundary();
         int code = CommandLineExecutor.run(shell, commands, line);
-        Shell.ResultWithLatency response = shell.takeLastResult();
+        SessionState.ResultWithLatency response = shell.session().takeLastResult();
         if (response != null && line.pipe() == null && settings.isOn("timing")) {
-            shell.printInfo(formatLatencyAndShard(response));
+            shell.output().printInfo(formatLatencyAndShard(response));
         }
         syncPollerWithSelectedCluster();
         refreshStatusAfter(line);
@@ -550,7 +553,7 @@ public final class Repl {
         }
     }
 
-    private static String formatLatencyAndShard(Shell.ResultWithLatency response) {
+    private static String formatLatencyAndShard(SessionState.ResultWithLatency response) {
         Result result = response.result();
         String shard = result.shardId() < 0 ? "" : "  shard " + result.shardId() + " @ " + result.node();
         String index = result.index() == 0 ? "" : "  index " + result.index();
@@ -565,8 +568,8 @@ public final class Repl {
         if (!commandRunning) {
             return;
         }
-        boolean alreadyCancelled = shell.isCancelled();
-        shell.cancel();
+        boolean alreadyCancelled = shell.cancellation().isCancelled();
+        shell.cancellation().cancel();
         Thread thread = replThread;
         if (alreadyCancelled && thread != null) {
             thread.interrupt();
@@ -588,7 +591,7 @@ public final class Repl {
     }
 
     private void syncPollerWithSelectedCluster() {
-        poller.switchCluster(shell.baseSettings());
+        poller.switchCluster(shell.session().baseSettings());
     }
 
     /**

@@ -27,14 +27,14 @@ public final class ReplCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        if (shell.isRepl()) {
+        if (shell.session().isRepl()) {
             throw UserException.usage("You are already in the REPL.", "? lists its commands");
         }
         if (!shell.console().isStdinTty() || !shell.console().isStdoutTty()) {
             throw UserException.usage(
                     "The REPL needs a terminal.", "kvctl -e 'COMMAND', kvctl -f FILE, or commands on stdin");
         }
-        shell.setBaseSettings(shell.settings());
+        shell.session().setBaseSettings(shell.settings());
         return Repl.run(shell, commands);
     }
 }

@@ -146,7 +146,7 @@ final class SessionRecorder implements ReplListener {
         }
         if (name.startsWith("\\")) {
             recordMetaCommand(text, args);
-        } else if (shell.isCancelled() || code == ExitCode.INTERRUPTED.code()) {
+        } else if (shell.cancellation().isCancelled() || code == ExitCode.INTERRUPTED.code()) {
             writeLine("# interrupted by Ctrl-C: " + text.replace("\n", "\n# "));
         } else if (isImplicitClusterPurge(args)) {
             writeLine("# omitted because it deletes the current cluster: " + text.replace("\n", "\n# "));
@@ -289,21 +289,23 @@ final class SessionRecorder implements ReplListener {
         try {
             out.write(Bytes.fromText(line + "\n"));
         } catch (IOException e) {
-            shell.setReplListener(null);
-            shell.printInfo("recording has stopped: cannot write " + file + ": " + FileErrorMessages.reason(e));
+            shell.session().setReplListener(null);
+            shell.output()
+                    .printInfo("recording has stopped: cannot write " + file + ": " + FileErrorMessages.reason(e));
         }
     }
 
     /** Stops the recording and prints the command that replays the script. */
     @Override
     public void onReplExit() {
-        shell.setReplListener(null);
+        shell.session().setReplListener(null);
         try {
             out.close();
         } catch (IOException e) {
-            shell.printInfo("cannot write " + file + ": " + FileErrorMessages.reason(e));
+            shell.output().printInfo("cannot write " + file + ": " + FileErrorMessages.reason(e));
         }
-        shell.printInfo("recorded " + Words.formatCount(lineCount, "line") + "; to replay on a fresh cluster: "
-                + formatReplayCommand());
+        shell.output()
+                .printInfo("recorded " + Words.formatCount(lineCount, "line") + "; to replay on a fresh cluster: "
+                        + formatReplayCommand());
     }
 }

@@ -79,7 +79,7 @@ public final class ExpectCommand implements Callable<Integer> {
             throw createAssertionFailure(expected, command, "got " + KeyTextCodec.formatForMessage(actual) + ".", null);
         }
         if (settings.isDebug()) {
-            shell.printInfo("as expected: " + KeyTextCodec.formatForMessage(actual));
+            shell.output().printInfo("as expected: " + KeyTextCodec.formatForMessage(actual));
         }
         return 0;
     }

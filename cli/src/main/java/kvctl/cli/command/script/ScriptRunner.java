@@ -108,15 +108,18 @@ public final class ScriptRunner {
         if (all.isEmpty()) {
             runFile("-");
         }
-        if (shell.isCancelled() && !shell.settings().outputFormat().isJson()) {
-            shell.printInfo("The script was interrupted, so any remaining commands were not run.");
+        if (shell.cancellation().isCancelled()
+                && !shell.settings().outputFormat().isJson()) {
+            shell.output().printInfo("The script was interrupted, so any remaining commands were not run.");
         }
         return firstFailureCode;
     }
 
     private boolean shouldContinue() {
-        return !shell.isCancelled()
-                && (!hasFailed || (options.keepGoing() || options.dryRun()) && !shell.isOutputClosed());
+        return !shell.cancellation().isCancelled()
+                && (!hasFailed
+                        || (options.keepGoing() || options.dryRun())
+                                && !shell.output().isOutputClosed());
     }
 
     /**
@@ -127,7 +130,7 @@ public final class ScriptRunner {
      */
     public int runFile(String file) {
         if (file.equals("-")) {
-            shell.reserveStdinForCommands();
+            shell.session().reserveStdinForCommands();
             runCommandsFromReader("stdin", openReader(shell.console().in()));
             return firstFailureCode;
         }
@@ -163,9 +166,11 @@ public final class ScriptRunner {
         try (BufferedReader lines = openReader(Files.newInputStream(path))) {
             CommandReader reader = new CommandReader(lines);
             for (CommandReader.ParsedCommand next = reader.next();
-                    next != null && count < MAX_UNKNOWN_COMMANDS && !shell.isCancelled();
+                    next != null
+                            && count < MAX_UNKNOWN_COMMANDS
+                            && !shell.cancellation().isCancelled();
                     next = reader.next()) {
-                shell.setScriptPosition(ScriptPosition.forCommand(source, next));
+                shell.session().setScriptPosition(ScriptPosition.forCommand(source, next));
                 UserException error = findUnknownCommand(next.parsed());
                 if (error != null) {
                     reportFailure(error);
@@ -173,11 +178,12 @@ public final class ScriptRunner {
                 }
             }
         } finally {
-            shell.setScriptPosition(null);
+            shell.session().setScriptPosition(null);
         }
         if (count > 0 && !shell.settings().outputFormat().isJson()) {
-            shell.printInfo((count < MAX_UNKNOWN_COMMANDS ? "" : "The check stopped after " + count + " errors. ")
-                    + "No command in " + source + " was run.");
+            shell.output()
+                    .printInfo((count < MAX_UNKNOWN_COMMANDS ? "" : "The check stopped after " + count + " errors. ")
+                            + "No command in " + source + " was run.");
         }
         return count > 0;
     }
@@ -193,14 +199,16 @@ public final class ScriptRunner {
 
     private void reportReadFailure(String source, IOException e) {
         if (e instanceof TextDecoder.UnreadableTextException unreadable) {
-            shell.setScriptPosition(
-                    new ScriptPosition(source, unreadable.line(), "", Tokenizer.tokenize(""), unreadable.column() - 1));
+            shell.session()
+                    .setScriptPosition(new ScriptPosition(
+                            source, unreadable.line(), "", Tokenizer.tokenize(""), unreadable.column() - 1));
             reportFailure(UserException.usage(capitalize(unreadable.getMessage()) + ".", null));
-            shell.setScriptPosition(null);
+            shell.session().setScriptPosition(null);
         } else if (e instanceof CommandReader.TooLongException tooLong) {
-            shell.setScriptPosition(new ScriptPosition(source, tooLong.line(), "", Tokenizer.tokenize(""), 0));
+            shell.session()
+                    .setScriptPosition(new ScriptPosition(source, tooLong.line(), "", Tokenizer.tokenize(""), 0));
             reportFailure(UserException.usage(tooLong.getMessage() + " Is this file a script?", null));
-            shell.setScriptPosition(null);
+            shell.session().setScriptPosition(null);
         } else {
             reportFailure(
                     UserException.usage("Cannot read " + source + ": " + FileErrorMessages.reason(e) + ".", null));
@@ -242,7 +250,7 @@ public final class ScriptRunner {
                 reportReadFailure(source, e);
             }
         } finally {
-            shell.setScriptPosition(null);
+            shell.session().setScriptPosition(null);
         }
     }
 
@@ -280,10 +288,10 @@ public final class ScriptRunner {
     private int runCommand(ScriptPosition position) {
         String text = position.text();
         Tokenizer.TokenizedLine line = position.parsed();
-        shell.setScriptPosition(position);
-        shell.resetSettings();
+        shell.session().setScriptPosition(position);
+        shell.session().resetSettings();
         shell.console().markCommandBoundary();
-        if (shell.isOutputClosed() && !line.tokens().isEmpty()) {
+        if (shell.output().isOutputClosed() && !line.tokens().isEmpty()) {
             return shell.errorReporter()
                     .report(new UserException(
                             ExitCode.OUTPUT,
@@ -312,7 +320,7 @@ public final class ScriptRunner {
                     : shell.errorReporter().report(UserException.usage("A command is missing.", null));
         }
         if (options.echo()) {
-            shell.echoCommand(text);
+            shell.output().echoCommand(text);
         }
         String[] args = CommandLineExecutor.stripPastedPrompt(line.args());
         if (options.dryRun()) {

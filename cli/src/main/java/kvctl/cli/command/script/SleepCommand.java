@@ -23,7 +23,7 @@ public final class SleepCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        shell.sleep(durationMs);
+        shell.cancellation().sleep(durationMs);
         return 0;
     }
 }

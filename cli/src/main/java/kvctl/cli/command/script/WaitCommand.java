@@ -79,7 +79,8 @@ public final class WaitCommand implements Callable<Integer> {
                     // A single request must not keep the prompt for the whole time.
                     if (ClusterWait.holdsPrompt(shell)) {
                         long requestMs = Math.max(ClusterView.NODE_TIMEOUT_MS, wait.elapsedMs());
-                        shell.applySettings(settings.withTimeout(Math.min(settings.requestTimeoutMs(), requestMs)));
+                        shell.session()
+                                .applySettings(settings.withTimeout(Math.min(settings.requestTimeoutMs(), requestMs)));
                     }
                     return findUnmetCondition();
                 },
@@ -105,7 +106,9 @@ public final class WaitCommand implements Callable<Integer> {
                 return describePendingMigrations();
             } else if (state.equals(WRITABLE)) {
                 Diagnosis diagnosis = shell.connection().diagnose();
-                return diagnosis.isWritable() ? null : shell.describe(diagnosis).availability();
+                return diagnosis.isWritable()
+                        ? null
+                        : shell.output().describe(diagnosis).availability();
             } else if (state.startsWith(READY_PREFIX)) {
                 return findNodeNotReadyReason(state.substring(READY_PREFIX.length()));
             }

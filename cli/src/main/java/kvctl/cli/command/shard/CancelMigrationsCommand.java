@@ -51,15 +51,16 @@ final class CancelMigrationsCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         cancel(shell.connection().admin().awaitLatestShardMap(shell.settings().requestTimeoutMs()));
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             printSentences();
         } else {
-            try (RowWriter rows = shell.openRowWriter(
-                    "migrate-cancel",
-                    Column.ofInteger("shard"),
-                    Column.ofText("from"),
-                    Column.ofText("to"),
-                    Column.ofText("outcome"))) {
+            try (RowWriter rows = shell.output()
+                    .openRowWriter(
+                            "migrate-cancel",
+                            Column.ofInteger("shard"),
+                            Column.ofText("from"),
+                            Column.ofText("to"),
+                            Column.ofText("outcome"))) {
                 outcomes.forEach(each -> rows.writeRow(
                         each.shardId(),
                         each.source(),
@@ -159,7 +160,7 @@ final class CancelMigrationsCommand implements Callable<Integer> {
             return;
         }
         Diagnosis diagnosis = shell.connection().diagnose();
-        DiagnosisText text = shell.describe(diagnosis);
+        DiagnosisText text = shell.output().describe(diagnosis);
         List<ShardDiagnosis> shards = pending.stream()
                 .map(each -> diagnosis.shards().get(each.shardId()))
                 .toList();

@@ -55,7 +55,7 @@ public final class CompactLogCommand implements Callable<Integer> {
             throw results.get(0).failure();
         }
         try (RowWriter rows =
-                shell.openRowWriter("snapshot", Column.ofText("node"), Column.ofInteger("compacted_to"))) {
+                shell.output().openRowWriter("snapshot", Column.ofText("node"), Column.ofInteger("compacted_to"))) {
             for (int i = 0; i < results.size(); i++) {
                 NodeSight.Replica replica = results.get(i).replica(group.groupId());
                 rows.writeRow(map.nodeName(group.nodeIds().get(i)), replica == null ? null : replica.firstIndex() - 1);
@@ -63,7 +63,7 @@ public final class CompactLogCommand implements Callable<Integer> {
         }
         results.stream()
                 .filter(result -> result.failure() != null)
-                .forEach(result -> shell.printInfo(result.failure().getMessage()));
+                .forEach(result -> shell.output().printInfo(result.failure().getMessage()));
         return 0;
     }
 }

@@ -37,8 +37,9 @@ final class ElectionReport {
         poll(group.nodeIds());
         members.forEach((id, node) -> node.events().forEach(event -> lastEventNumbers.put(id, event.number())));
         if (members.size() < group.nodeIds().size()) {
-            shell.printInfo("Waiting for the election. Only " + members.size() + " of "
-                    + group.nodeIds().size() + " members can be asked for their votes.");
+            shell.output()
+                    .printInfo("Waiting for the election. Only " + members.size() + " of "
+                            + group.nodeIds().size() + " members can be asked for their votes.");
         }
     }
 
@@ -46,7 +47,7 @@ final class ElectionReport {
         candidateIds.stream()
                 .filter(members::containsKey)
                 .forEach(id -> termsByCandidate.put(id, replicaOn(id).term() + 1));
-        shell.pollUntil(MAX_WAIT_MS, POLL_INTERVAL_MS, () -> {
+        shell.cancellation().pollUntil(MAX_WAIT_MS, POLL_INTERVAL_MS, () -> {
             poll(List.copyOf(members.keySet()));
             return termsByCandidate.keySet().stream().allMatch(this::isDecided);
         });

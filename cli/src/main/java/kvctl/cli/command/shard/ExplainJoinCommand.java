@@ -97,20 +97,21 @@ final class ExplainJoinCommand implements Callable<Integer> {
 
     private void printTimings(Response.Reconfigured change, List<Configuration.Move> moves, long committedMs) {
         long number = change.after().number();
-        boolean table = shell.isTableOutput();
+        boolean table = shell.output().isTableOutput();
         if (table) {
             shell.console()
                     .println("controller -> configuration " + number + ", committed after " + committedMs + " ms");
         }
-        try (RowWriter rows = shell.openRowWriter(
-                "explain",
-                Column.ofInteger("shard"),
-                Column.ofText("from"),
-                Column.ofText("to"),
-                Column.ofInteger("keys"),
-                Column.ofByteSize("data_bytes", "BYTES"),
-                Column.ofInteger("left_ms").withHeading("LEFT AFTER (MS)"),
-                Column.ofInteger("served_ms").withHeading("SERVED AFTER (MS)"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "explain",
+                        Column.ofInteger("shard"),
+                        Column.ofText("from"),
+                        Column.ofText("to"),
+                        Column.ofInteger("keys"),
+                        Column.ofByteSize("data_bytes", "BYTES"),
+                        Column.ofInteger("left_ms").withHeading("LEFT AFTER (MS)"),
+                        Column.ofInteger("served_ms").withHeading("SERVED AFTER (MS)"))) {
             for (Configuration.Move move : moves) {
                 MigrationTiming timing = timings.get(move.shardId());
                 rows.writeRow(

@@ -60,9 +60,9 @@ public final class ForceElectionCommand implements Callable<Integer> {
         }
         // A lesson runs its commands quietly, but the votes are what its students came to see.
         boolean isShownInLesson =
-                shell.isConfinedToCluster() && !shell.errorReporter().isMuted();
-        boolean showsVotes =
-                shell.isTableOutput() && (isShownInLesson || !shell.settings().isQuiet());
+                shell.session().isConfinedToCluster() && !shell.errorReporter().isMuted();
+        boolean showsVotes = shell.output().isTableOutput()
+                && (isShownInLesson || !shell.settings().isQuiet());
         ElectionReport report = showsVotes ? new ElectionReport(shell, group) : null;
         NodePollResult.queryNodes(
                 shell.connection(),
@@ -73,8 +73,8 @@ public final class ForceElectionCommand implements Callable<Integer> {
             report.awaitAndPrint(nodes.stream().map(resolver::nodeId).toList());
             return 0;
         }
-        try (RowWriter rows =
-                shell.openConfirmationRowWriter("campaign", Column.ofText("group"), Column.ofText("candidates"))) {
+        try (RowWriter rows = shell.output()
+                .openConfirmationRowWriter("campaign", Column.ofText("group"), Column.ofText("candidates"))) {
             rows.writeRow(groupName, nodes);
         }
         return 0;

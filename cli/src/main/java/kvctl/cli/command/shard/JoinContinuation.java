@@ -142,7 +142,8 @@ final class JoinContinuation {
         if (!skipQuorumCheck) {
             QuorumPrecheck.requireQuorums(shell, moves);
         }
-        shell.printInfo(plan.why() + " This command moves one shard at a time; run it again if it ends early.");
+        shell.output()
+                .printInfo(plan.why() + " This command moves one shard at a time; run it again if it ends early.");
         long number = plan.before().number();
         for (Configuration.Move move : moves) {
             String target = plan.after().group(move.toGroupId()).name();

@@ -173,11 +173,13 @@ public final class JoinGroupCommand implements Callable<Integer> {
 
     private void warnIfNotFaultTolerant(Change.NewGroup group) {
         if (group.nodeIds().size() == 1) {
-            shell.printInfo(
-                    "Group '" + group.name() + "' has only one node: if that node is lost, so are the group's keys.");
+            shell.output()
+                    .printInfo("Group '" + group.name()
+                            + "' has only one node: if that node is lost, so are the group's keys.");
         } else if (group.nodeIds().size() == 2) {
-            shell.printInfo("Group '" + group.name() + "' has only two nodes: it is unavailable if either fails."
-                    + " Three nodes tolerate one failure.");
+            shell.output()
+                    .printInfo("Group '" + group.name() + "' has only two nodes: it is unavailable if either fails."
+                            + " Three nodes tolerate one failure.");
         }
     }
 

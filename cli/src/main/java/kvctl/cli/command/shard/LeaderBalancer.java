@@ -40,18 +40,20 @@ final class LeaderBalancer {
     void balance() {
         for (int round = 0; round < MAX_ROUNDS; round++) {
             // A group whose leader's replica has just moved may still be electing a new one.
-            view = shell.pollUntil(
-                    TRANSFER_TIMEOUT_MS,
-                    POLL_INTERVAL_MS,
-                    shell.connection()::fetchClusterViewWithFullTimeout,
-                    now -> now.map().dataGroups().stream().allMatch(group -> now.leaderId(group.groupId()) != 0));
+            view = shell.cancellation()
+                    .pollUntil(
+                            TRANSFER_TIMEOUT_MS,
+                            POLL_INTERVAL_MS,
+                            shell.connection()::fetchClusterViewWithFullTimeout,
+                            now -> now.map().dataGroups().stream()
+                                    .allMatch(group -> now.leaderId(group.groupId()) != 0));
             if (isBalanced()) {
                 return;
             }
             plan().forEach(this::transfer);
         }
         if (!isBalanced()) {
-            shell.printInfo("Some leaders could not move yet; they spread by themselves later.");
+            shell.output().printInfo("Some leaders could not move yet; they spread by themselves later.");
         }
     }
 
@@ -73,8 +75,9 @@ final class LeaderBalancer {
                     .filter(this::isPinned)
                     .map(ShardMap.Group::name)
                     .toList();
-            shell.printInfo("The leaders remain uneven, because 'transfer' chose those of "
-                    + DiagnosisText.list(names, "and") + ".");
+            shell.output()
+                    .printInfo("The leaders remain uneven, because 'transfer' chose those of "
+                            + DiagnosisText.list(names, "and") + ".");
         }
     }
 
@@ -91,11 +94,12 @@ final class LeaderBalancer {
                 throw e;
             }
         }
-        view = shell.pollUntil(
-                TRANSFER_TIMEOUT_MS,
-                POLL_INTERVAL_MS,
-                () -> connection.fetchClusterView(view.map()),
-                now -> now.leaderId(groupId) == transfer.toNodeId());
+        view = shell.cancellation()
+                .pollUntil(
+                        TRANSFER_TIMEOUT_MS,
+                        POLL_INTERVAL_MS,
+                        () -> connection.fetchClusterView(view.map()),
+                        now -> now.leaderId(groupId) == transfer.toNodeId());
         if (view.leaderId(groupId) == transfer.toNodeId()) {
             print(transfer, " now leads instead of ");
         }
@@ -103,8 +107,9 @@ final class LeaderBalancer {
 
     private void print(Transfer transfer, String verb) {
         ShardMap map = view.map();
-        shell.printInfo(map.group(transfer.groupId()).name() + ": " + map.nodeName(transfer.toNodeId()) + verb
-                + map.nodeName(transfer.fromNodeId()));
+        shell.output()
+                .printInfo(map.group(transfer.groupId()).name() + ": " + map.nodeName(transfer.toNodeId()) + verb
+                        + map.nodeName(transfer.fromNodeId()));
     }
 
     private List<Transfer> plan() {

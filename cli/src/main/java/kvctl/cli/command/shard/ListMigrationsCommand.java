@@ -70,13 +70,13 @@ public final class ListMigrationsCommand implements Callable<Integer> {
         long startNs = shell.clock().nowNs();
         boolean measureRate = !before.isEmpty() && !view.shardMap().steering().paused();
         if (measureRate) {
-            shell.sleep(RATE_SAMPLE_INTERVAL_MS);
+            shell.cancellation().sleep(RATE_SAMPLE_INTERVAL_MS);
             view = ShardStatusView.poll(shell.connection());
         }
         double seconds = (shell.clock().nowNs() - startNs) / 1e9;
         ShardMap map = view.shardMap();
         Map<Integer, MigrationStatus> reported =
-                shell.isTableOutput() && shell.console().isStdoutTty() ? fetchPhases(view) : Map.of();
+                shell.output().isTableOutput() && shell.console().isStdoutTty() ? fetchPhases(view) : Map.of();
         Diagnosis diagnosis = map.moves() == 0 ? null : shell.connection().diagnose(view.cluster());
         try (RowWriter rows = openResultWriter()) {
             for (int shard = 0; shard < map.movingTo().length; shard++) {
@@ -128,7 +128,8 @@ public final class ListMigrationsCommand implements Callable<Integer> {
     private @Nullable String describeWait(ShardStatusView view, Diagnosis diagnosis, int shard) {
         String obstacle = view.migrationBlockReason(shard) != null
                 ? null
-                : shell.describe(diagnosis)
+                : shell.output()
+                        .describe(diagnosis)
                         .causeFinder()
                         .findObstacle(diagnosis.shards().get(shard));
         return obstacle == null ? view.migrationWaitReason(shard) : "a repair, to finish: " + obstacle;
@@ -139,17 +140,18 @@ public final class ListMigrationsCommand implements Callable<Integer> {
     }
 
     private RowWriter openResultWriter() {
-        return shell.openRowWriter(
-                "migrations",
-                Column.ofInteger("shard"),
-                Column.ofText("from"),
-                Column.ofText("to"),
-                Column.ofText("phase"),
-                Column.ofInteger("percent").withHeading("%"),
-                Column.ofByteSize("copied_bytes", "COPIED"),
-                Column.ofByteSize("total_bytes", "OF"),
-                new Column("bytes_per_s", "PER S", Column.Kind.SIZE),
-                Column.ofText("waits_for"));
+        return shell.output()
+                .openRowWriter(
+                        "migrations",
+                        Column.ofInteger("shard"),
+                        Column.ofText("from"),
+                        Column.ofText("to"),
+                        Column.ofText("phase"),
+                        Column.ofInteger("percent").withHeading("%"),
+                        Column.ofByteSize("copied_bytes", "COPIED"),
+                        Column.ofByteSize("total_bytes", "OF"),
+                        new Column("bytes_per_s", "PER S", Column.Kind.SIZE),
+                        Column.ofText("waits_for"));
     }
 
     private static String migrationPhase(ShardStatusView view, int shard) {
@@ -173,22 +175,27 @@ public final class ListMigrationsCommand implements Callable<Integer> {
             return;
         }
         if (map.moves() == 0) {
-            shell.printInfo("No shard is moving in configuration " + map.number()
-                    + "; kvctl status shows the moves of replicas.");
+            shell.output()
+                    .printInfo("No shard is moving in configuration " + map.number()
+                            + "; kvctl status shows the moves of replicas.");
         }
         if (map.steering().phaseDelayMs() > 0) {
-            shell.printInfo("Each phase takes "
-                    + Durations.format(map.steering().phaseDelayMs()) + " longer; kvctl migrate slow off ends that.");
+            shell.output()
+                    .printInfo("Each phase takes "
+                            + Durations.format(map.steering().phaseDelayMs())
+                            + " longer; kvctl migrate slow off ends that.");
         }
         if (map.steering().pauseAt() != null) {
-            shell.printInfo("Moves pause in the phase "
-                    + map.steering().pauseAt().word() + "; kvctl migrate resume continues them.");
+            shell.output()
+                    .printInfo("Moves pause in the phase "
+                            + map.steering().pauseAt().word() + "; kvctl migrate resume continues them.");
         } else if (map.steering().paused()) {
-            shell.printInfo("Moves are paused; kvctl migrate resume continues them.");
+            shell.output().printInfo("Moves are paused; kvctl migrate resume continues them.");
         } else if (map.steering().bytesPerS() > 0) {
-            shell.printInfo("Each group copies at most "
-                    + ByteSizeFormat.format(map.steering().bytesPerS())
-                    + "/s; kvctl migrate throttle off lifts the limit.");
+            shell.output()
+                    .printInfo("Each group copies at most "
+                            + ByteSizeFormat.format(map.steering().bytesPerS())
+                            + "/s; kvctl migrate throttle off lifts the limit.");
         }
     }
 }

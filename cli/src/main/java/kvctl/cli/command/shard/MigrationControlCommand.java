@@ -47,8 +47,11 @@ public final class MigrationControlCommand {
             }
             return 0;
         }
-        try (RowWriter rows = shell.openSingleRowWriter(
-                "migrate", Column.ofBoolean("paused"), new Column("limit_bytes_per_s", "LIMIT/S", Column.Kind.SIZE))) {
+        try (RowWriter rows = shell.output()
+                .openSingleRowWriter(
+                        "migrate",
+                        Column.ofBoolean("paused"),
+                        new Column("limit_bytes_per_s", "LIMIT/S", Column.Kind.SIZE))) {
             rows.writeRow(paused, bytesPerS);
         }
         return 0;
@@ -90,7 +93,8 @@ public final class MigrationControlCommand {
                     .admin()
                     .updateMigrationSettings("migrate pause", new Request.SteerMoves(false, -1, phase, -1));
             if (phase == MigrationPhase.FREEZE) {
-                shell.printInfo("No group serves a frozen shard, so its clients wait until kvctl migrate resume.");
+                shell.output()
+                        .printInfo("No group serves a frozen shard, so its clients wait until kvctl migrate resume.");
             }
             return printConfirmation(shell, true, null, "moves pause in the phase " + phase.word());
         }

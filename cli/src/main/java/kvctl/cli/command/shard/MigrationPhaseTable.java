@@ -29,15 +29,16 @@ final class MigrationPhaseTable {
 
     static void print(Shell shell, ShardStatusView view, Map<Integer, MigrationStatus> migrations) {
         ShardMap map = view.shardMap();
-        try (RowWriter rows = shell.openRowWriter(
-                "migration-phases",
-                Column.ofInteger("shard"),
-                Column.ofText("from"),
-                Column.ofText("to"),
-                Column.ofText("phase"),
-                Column.ofText("served_by"),
-                Column.ofDurationMs("unavailable_ms", "UNAVAILABLE"),
-                Column.ofBoolean("at_least"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "migration-phases",
+                        Column.ofInteger("shard"),
+                        Column.ofText("from"),
+                        Column.ofText("to"),
+                        Column.ofText("phase"),
+                        Column.ofText("served_by"),
+                        Column.ofDurationMs("unavailable_ms", "UNAVAILABLE"),
+                        Column.ofBoolean("at_least"))) {
             for (int shard = 0; shard < map.movingTo().length; shard++) {
                 MigrationStatus status = migrations.get(shard);
                 if (status != null) {

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.function.BooleanSupplier;
 import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.diagnosis.ObstacleFinder;
+import kvctl.cli.core.shell.CancelledException;
 import kvctl.cli.core.shell.ClusterAdmin;
 import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.ProgressDisplay;
@@ -98,8 +99,8 @@ final class MigrationProgress {
                         "The shards have not moved yet.",
                         "'kvctl migrations' shows the progress.");
             }
-        } catch (Shell.CancelledException e) {
-            shell.printInfo("The migrations continue in the background; kvctl migrations shows them.");
+        } catch (CancelledException e) {
+            shell.output().printInfo("The migrations continue in the background; kvctl migrations shows them.");
             throw e;
         }
     }

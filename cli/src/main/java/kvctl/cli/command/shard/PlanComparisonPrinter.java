@@ -77,18 +77,19 @@ public final class PlanComparisonPrinter {
      * table only if they pass {@code --vnodes}.
      */
     void printTable(Shell shell) {
-        boolean isOnTerminal = shell.isTableOutput() && shell.console().isStdoutTty();
+        boolean isOnTerminal = shell.output().isTableOutput() && shell.console().isStdoutTty();
         if (shell.settings().outputFormat() == OutputFormat.JSON || !(isOnTerminal || hasExtraRing)) {
             return;
         }
         String unit = totalKeys > 0 ? "KEYS" : "SHARDS";
         shell.console().println("");
-        try (RowWriter rows = shell.openRowWriter(
-                "plan",
-                Column.ofText("placement"),
-                Column.ofText("moved").withHeading(unit + " MOVED"),
-                Column.ofText("fullest").withHeading("FULLEST"),
-                Column.ofText("groups").withHeading(unit + " AFTERWARDS"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "plan",
+                        Column.ofText("placement"),
+                        Column.ofText("moved").withHeading(unit + " MOVED"),
+                        Column.ofText("fullest").withHeading("FULLEST"),
+                        Column.ofText("groups").withHeading(unit + " AFTERWARDS"))) {
             for (Outcome outcome : outcomes) {
                 rows.writeRow(
                         formatStrategy(outcome),
@@ -97,12 +98,14 @@ public final class PlanComparisonPrinter {
                         formatGroups(outcome));
             }
         }
-        shell.printInfo("Each row assigns the same " + Words.formatCount(shardCount, "shard") + " with their "
-                + Words.formatCount(totalKeys, "key") + "; a key moves with its shard.");
-        shell.printInfo("FULLEST is how far the fullest group is above its fair share.");
+        shell.output()
+                .printInfo("Each row assigns the same " + Words.formatCount(shardCount, "shard") + " with their "
+                        + Words.formatCount(totalKeys, "key") + "; a key moves with its shard.");
+        shell.output().printInfo("FULLEST is how far the fullest group is above its fair share.");
         if (uncountedShards > 0) {
-            shell.printInfo("The keys of " + Words.formatCount(uncountedShards, "shard")
-                    + " are not counted, because no leader reported them.");
+            shell.output()
+                    .printInfo("The keys of " + Words.formatCount(uncountedShards, "shard")
+                            + " are not counted, because no leader reported them.");
         }
     }
 

@@ -63,21 +63,25 @@ public final class QueryConfigurationCommand implements Callable<Integer> {
             String pendingSuffix = reply.movesLeft() == 0
                     ? ""
                     : ", " + ReconfigurationRunner.formatShardCount(reply.movesLeft()) + " still moving";
-            shell.printInfo("configuration " + configuration.number() + pendingSuffix);
+            shell.output().printInfo("configuration " + configuration.number() + pendingSuffix);
             if (configuration.placement().isRing()) {
-                shell.printInfo("placement: " + configuration.placement().describe() + "; pinned shards: "
-                        + (pinnedShards.isEmpty()
-                                ? "none"
-                                : pinnedShards.stream().map(String::valueOf).collect(Collectors.joining(", "))));
+                shell.output()
+                        .printInfo("placement: " + configuration.placement().describe() + "; pinned shards: "
+                                + (pinnedShards.isEmpty()
+                                        ? "none"
+                                        : pinnedShards.stream()
+                                                .map(String::valueOf)
+                                                .collect(Collectors.joining(", "))));
             }
         }
-        try (RowWriter rows = shell.openRowWriter(
-                "query",
-                Column.ofText("group"),
-                Column.ofInteger("weight"),
-                Column.ofText("nodes"),
-                Column.ofInteger("shard_count").withHeading("COUNT"),
-                Column.ofText("shards"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "query",
+                        Column.ofText("group"),
+                        Column.ofInteger("weight"),
+                        Column.ofText("nodes"),
+                        Column.ofInteger("shard_count").withHeading("COUNT"),
+                        Column.ofText("shards"))) {
             for (Configuration.Group group : configuration.groups()) {
                 rows.writeRow(
                         group.name(),

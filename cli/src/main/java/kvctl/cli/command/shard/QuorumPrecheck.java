@@ -57,7 +57,7 @@ final class QuorumPrecheck {
                         latest -> findUnavailableGroups(latest, moves).isEmpty());
         List<GroupDiagnosis> unavailable = findUnavailableGroups(diagnosis, moves);
         if (!unavailable.isEmpty()) {
-            DiagnosisText text = shell.describe(diagnosis);
+            DiagnosisText text = shell.output().describe(diagnosis);
             throw new UserException(
                     ExitCode.UNSAFE,
                     "Not changed. " + text.describeUnavailable(unavailable) + " The shards could not move.",
@@ -91,7 +91,7 @@ final class QuorumPrecheck {
         List<GroupDiagnosis> broken = findBroken.apply(diagnosis);
         if (!broken.isEmpty()) {
             GroupDiagnosis group = broken.get(0);
-            DiagnosisText text = shell.describe(diagnosis);
+            DiagnosisText text = shell.output().describe(diagnosis);
             throw new UserException(
                     ExitCode.UNSAFE,
                     "Not changed. " + group.name() + " would have no majority: "

@@ -94,7 +94,7 @@ final class ReconfigurationRunner {
         // Get the nodes' names first, because nothing that can fail should come between the change and its report.
         ShardMap map = shell.connection().shardMap();
         Response.Reconfigured result = planOrCommitChange(shell, commandName + " " + args, change, number);
-        if (plan || isReplicaChange(change) || !shell.isTableOutput()) {
+        if (plan || isReplicaChange(change) || !shell.output().isTableOutput()) {
             return reportResult(shell, commandName, result, map, isReplicaChange(change));
         }
         narrateChange(shell, result, map);
@@ -122,7 +122,7 @@ final class ReconfigurationRunner {
         reportResult(shell, "rebalance", result, map, true);
         boolean replicasMove = wasMoving || !isUnchanged;
         if (replicasMove && (plan || !areReplicasInPlace)) {
-            shell.printInfo("The leaders spread by themselves once the replicas are in place.");
+            shell.output().printInfo("The leaders spread by themselves once the replicas are in place.");
             return 0;
         } else if (plan) {
             leaders.printPlan();
@@ -191,7 +191,7 @@ final class ReconfigurationRunner {
             return reportAlreadyApplied(shell, "join", result.before());
         } else if (plan) {
             return printMigrationPlan(shell, result);
-        } else if (shell.isTableOutput()) {
+        } else if (shell.output().isTableOutput()) {
             ReconfigurationText text =
                     new ReconfigurationText(result, shell.connection().shardMap());
             printWrapped(shell, "Moved " + formatShardCount(moves) + ". " + text.distribution());
@@ -243,7 +243,7 @@ final class ReconfigurationRunner {
 
     /** Reports for scripts that a cancellation has made the requested change. */
     int reportCancellation(Shell shell, String commandName, Configuration current) {
-        if (!shell.isTableOutput()) {
+        if (!shell.output().isTableOutput()) {
             printCommittedChange(shell, commandName, new Response.Reconfigured(current, current, ""), false);
         }
         return 0;
@@ -289,13 +289,14 @@ final class ReconfigurationRunner {
             areReplicasInPlace = awaitMoves(shell, () -> {
                 String time = change.awaitPlacement();
                 change.requireNotSuperseded();
-                shell.printInfo("All replicas are in place after " + time);
+                shell.output().printInfo("All replicas are in place after " + time);
             });
         } else if (moves > 0) {
             awaitMoves(
                     shell,
-                    () -> shell.printInfo(formatShardCount(moves) + " moved in "
-                            + new MigrationProgress(shell, result).displayUntilComplete()));
+                    () -> shell.output()
+                            .printInfo(formatShardCount(moves) + " moved in "
+                                    + new MigrationProgress(shell, result).displayUntilComplete()));
         }
         return 0;
     }
@@ -303,7 +304,7 @@ final class ReconfigurationRunner {
     private boolean waits(Shell shell) {
         return wait
                 || !noWait
-                        && (shell.waitDeadlineMs() != null
+                        && (shell.session().waitDeadlineMs() != null
                                 || shell.console().isStdoutTty()
                                         && shell.console().isStderrTty());
     }
@@ -312,7 +313,7 @@ final class ReconfigurationRunner {
     private void narrateChange(Shell shell, Response.Reconfigured result, ShardMap map) {
         ReconfigurationText text = new ReconfigurationText(result, map);
         List<Configuration.Move> moves = result.before().movesTo(result.after());
-        String prefix = shell.isRepl() ? "" : shell.settings().commandPrefix() + " ";
+        String prefix = shell.session().isRepl() ? "" : shell.settings().commandPrefix() + " ";
         printWrapped(shell, text.effect());
         ReplicaChange.ofDataGroups(shell, map, result).warnIfToleranceIsLost();
         boolean isFinished = moves.isEmpty()
@@ -376,10 +377,10 @@ final class ReconfigurationRunner {
             }
             return waits(shell);
         } catch (UserException e) {
-            if (e.code() != ExitCode.EXPECTATION || wait || shell.waitDeadlineMs() != null) {
+            if (e.code() != ExitCode.EXPECTATION || wait || shell.session().waitDeadlineMs() != null) {
                 throw e;
             }
-            shell.printInfo(e.getMessage() + "\n" + e.hint());
+            shell.output().printInfo(e.getMessage() + "\n" + e.hint());
             return false;
         }
     }
@@ -390,8 +391,8 @@ final class ReconfigurationRunner {
      */
     private static int printReplicaPlan(Shell shell, Response.Reconfigured plan) {
         List<ShardMap.Node> nodes = shell.connection().fetchShardMap().nodes();
-        try (RowWriter rows =
-                shell.openRowWriter("plan", Column.ofText("group"), Column.ofText("from"), Column.ofText("to"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter("plan", Column.ofText("group"), Column.ofText("from"), Column.ofText("to"))) {
             for (Configuration.Group after : plan.after().groups()) {
                 Configuration.Group before = plan.before().group(after.groupId());
                 if (!before.nodeIds().equals(after.nodeIds())) {
@@ -402,7 +403,7 @@ final class ReconfigurationRunner {
             rows.writeTrailingField("why", plan.why());
         }
         if (shell.settings().outputFormat() != OutputFormat.JSON) {
-            shell.printInfo(plan.why());
+            shell.output().printInfo(plan.why());
         }
         return 0;
     }
@@ -418,7 +419,7 @@ final class ReconfigurationRunner {
             Shell shell, String commandName, Response.Reconfigured result, boolean replicaChange) {
         long number = result.after().number();
         int moves = result.before().movesTo(result.after()).size();
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             printWrapped(shell, result.why());
             return;
         }
@@ -430,8 +431,8 @@ final class ReconfigurationRunner {
             shell.console().flush();
             return;
         }
-        try (RowWriter rows =
-                shell.openSingleRowWriter(commandName, Column.ofInteger("configuration"), Column.ofInteger("moves"))) {
+        try (RowWriter rows = shell.output()
+                .openSingleRowWriter(commandName, Column.ofInteger("configuration"), Column.ofInteger("moves"))) {
             rows.writeRow(number, moves);
         }
     }
@@ -443,13 +444,14 @@ final class ReconfigurationRunner {
         PlanComparisonPrinter comparison =
                 vnodes == null ? null : new PlanComparisonPrinter(plan, view, vnodes.value());
         List<ShardStatus> statuses = new ArrayList<>();
-        try (RowWriter rows = shell.openRowWriter(
-                "plan",
-                Column.ofInteger("shard"),
-                Column.ofText("from"),
-                Column.ofText("to"),
-                Column.ofInteger("keys"),
-                Column.ofByteSize("data_bytes", "BYTES"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "plan",
+                        Column.ofInteger("shard"),
+                        Column.ofText("from"),
+                        Column.ofText("to"),
+                        Column.ofInteger("keys"),
+                        Column.ofByteSize("data_bytes", "BYTES"))) {
             for (Configuration.Move move : moves) {
                 ShardStatus status = view.statusInGroup(move.shardId(), move.fromGroupId());
                 if (status != null) {
@@ -490,7 +492,7 @@ final class ReconfigurationRunner {
         if (shell.settings().outputFormat() == OutputFormat.JSON) {
             return;
         }
-        boolean table = shell.isTableOutput();
+        boolean table = shell.output().isTableOutput();
         String total = moves == 0
                 ? "nothing would move"
                 : formatShardCount(moves) + " would move, "
@@ -506,7 +508,7 @@ final class ReconfigurationRunner {
             if (table) {
                 printWrapped(shell, line);
             } else {
-                shell.printInfo(line);
+                shell.output().printInfo(line);
             }
         }
     }

@@ -54,8 +54,9 @@ public final class TransferLeadershipCommand implements Callable<Integer> {
                     "kvctl status shows the leader");
         }
         pinLeader(group);
-        try (RowWriter rows = shell.openConfirmationRowWriter(
-                "transfer", Column.ofText("group"), Column.ofText("from"), Column.ofText("to"))) {
+        try (RowWriter rows = shell.output()
+                .openConfirmationRowWriter(
+                        "transfer", Column.ofText("group"), Column.ofText("from"), Column.ofText("to"))) {
             rows.writeRow(groupName, previousLeaderId == 0 ? null : map.nodeName(previousLeaderId), node);
         }
         return 0;

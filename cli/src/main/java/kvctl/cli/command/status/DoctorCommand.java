@@ -70,7 +70,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        shell.rejectRawFormat("doctor");
+        shell.output().rejectRawFormat("doctor");
         Target target = shell.selection().target();
         List<DoctorFinding> findings = new ArrayList<>(runChecks(target));
         UnappliedChanges changes = target.dir() == null ? null : UnappliedChanges.find(target.dir());
@@ -201,17 +201,18 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     void printFindings(List<DoctorFinding> findings) {
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             printReport(findings);
             return;
         }
-        try (RowWriter rows = shell.openRowWriter(
-                "doctor",
-                Column.ofText("level"),
-                Column.ofText("check"),
-                Column.ofText("node"),
-                Column.ofText("finding"),
-                Column.ofText("advice"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "doctor",
+                        Column.ofText("level"),
+                        Column.ofText("check"),
+                        Column.ofText("node"),
+                        Column.ofText("finding"),
+                        Column.ofText("advice"))) {
             findings.forEach(each ->
                     rows.writeRow(each.level().displayName(), each.check(), each.node(), each.text(), each.advice()));
         }
@@ -258,9 +259,9 @@ public final class DoctorCommand implements Callable<Integer> {
         }
         if (finding.advice() != null) {
             escapeAndWrap(
-                            shell.isRepl()
+                            shell.session().isRepl()
                                     ? finding.advice().replace(shell.settings().commandPrefix() + " ", "")
-                                    : shell.formatHint(finding.advice()))
+                                    : shell.output().formatHint(finding.advice()))
                     .forEach(line -> lines.add(indent + console.colorize(Color.CYAN, line)));
         }
         return lines;

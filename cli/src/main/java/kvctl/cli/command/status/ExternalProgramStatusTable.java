@@ -20,17 +20,18 @@ final class ExternalProgramStatusTable {
     private ExternalProgramStatusTable() {}
 
     static void print(Shell shell, ClusterView view, Diagnosis diagnosis) {
-        try (RowWriter rows = shell.openRowWriter(
-                "status",
-                Column.ofText("node"),
-                Column.ofText("state"),
-                Column.ofInteger("pid").asOptional(),
-                Column.ofText("addr").withHeading("ADDRESS"),
-                Column.ofText("role"),
-                Column.ofInteger("term"),
-                Column.ofInteger("commit"),
-                Column.ofInteger("log"),
-                Column.ofByteSize("data_bytes", "DATA").asOptional())) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "status",
+                        Column.ofText("node"),
+                        Column.ofText("state"),
+                        Column.ofInteger("pid").asOptional(),
+                        Column.ofText("addr").withHeading("ADDRESS"),
+                        Column.ofText("role"),
+                        Column.ofInteger("term"),
+                        Column.ofInteger("commit"),
+                        Column.ofInteger("log"),
+                        Column.ofByteSize("data_bytes", "DATA").asOptional())) {
             view.nodes().forEach(node -> printNodeRow(rows, view, diagnosis, node));
         }
     }

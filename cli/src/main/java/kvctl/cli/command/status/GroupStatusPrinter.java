@@ -23,14 +23,15 @@ final class GroupStatusPrinter {
     static void print(Shell shell, ClusterView view, Diagnosis diagnosis) {
         shell.console().println("");
         ShardMap serving = diagnosis.servingMap();
-        try (RowWriter rows = shell.openRowWriter(
-                "groups",
-                Column.ofText("group"),
-                Column.ofText("leader"),
-                Column.ofInteger("term"),
-                Column.ofInteger("shards"),
-                Column.ofInteger("keys"),
-                Column.ofText("replicas"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "groups",
+                        Column.ofText("group"),
+                        Column.ofText("leader"),
+                        Column.ofInteger("term"),
+                        Column.ofInteger("shards"),
+                        Column.ofInteger("keys"),
+                        Column.ofText("replicas"))) {
             for (GroupDiagnosis group : diagnosis.groups()) {
                 ClusterView.Node leader = view.node(group.leaderId());
                 NodeStatus.Replica replica =

@@ -42,20 +42,22 @@ public final class LocateCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         List<byte[]> keyBytes = keys.stream().map(KeyTextCodec::parse).toList();
-        Diagnosis diagnosis = shell.isTableOutput() ? shell.connection().diagnose() : null;
+        Diagnosis diagnosis =
+                shell.output().isTableOutput() ? shell.connection().diagnose() : null;
         ShardMap map = diagnosis == null ? shell.connection().fetchShardMap() : diagnosis.map();
         if (map.moves() > 0) {
             map = (diagnosis == null ? shell.connection().diagnose() : diagnosis).servingMap();
         }
         ClusterView view = null;
-        try (RowWriter rows = shell.openRowWriter(
-                "locate",
-                Column.ofKeyOrValue("key"),
-                Column.ofInteger("shard"),
-                Column.ofText("group"),
-                Column.ofText("leader"),
-                Column.ofText("replicas"),
-                Column.ofText("moving_to"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "locate",
+                        Column.ofKeyOrValue("key"),
+                        Column.ofInteger("shard"),
+                        Column.ofText("group"),
+                        Column.ofText("leader"),
+                        Column.ofText("replicas"),
+                        Column.ofText("moving_to"))) {
             for (byte[] key : keyBytes) {
                 int shard = Shards.forKey(key, map.shardGroups().length);
                 ShardMap.Group owner = map.owner(shard);
@@ -86,7 +88,7 @@ public final class LocateCommand implements Callable<Integer> {
             }
         }
         if (diagnosis != null && diagnosis.areAllNodesPaused()) {
-            shell.describe(diagnosis).causes().forEach(shell::printInfo);
+            shell.output().describe(diagnosis).causes().forEach(shell.output()::printInfo);
         }
         return 0;
     }

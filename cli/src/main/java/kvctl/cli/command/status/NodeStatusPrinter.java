@@ -36,17 +36,18 @@ final class NodeStatusPrinter {
     }
 
     void printTable(ClusterView view, Diagnosis diagnosis, Map<Integer, String> versions) {
-        try (RowWriter rows = shell.openRowWriter(
-                "status",
-                Column.ofText("node"),
-                Column.ofText("side"),
-                Column.ofText("state"),
-                Column.ofText("role"),
-                Column.ofText("behind"),
-                Column.ofText("zone"),
-                Column.ofText("addr").withHeading("ADDRESS"),
-                Column.ofByteSize("data_bytes", "DATA").asOptional(),
-                Column.ofText("version").asOptional())) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "status",
+                        Column.ofText("node"),
+                        Column.ofText("side"),
+                        Column.ofText("state"),
+                        Column.ofText("role"),
+                        Column.ofText("behind"),
+                        Column.ofText("zone"),
+                        Column.ofText("addr").withHeading("ADDRESS"),
+                        Column.ofByteSize("data_bytes", "DATA").asOptional(),
+                        Column.ofText("version").asOptional())) {
             for (ClusterView.Node node : view.nodes()) {
                 NodeRow row = NodeRow.forNode(view, node);
                 long lag = row.lag() == null ? 0 : row.lag();
@@ -118,7 +119,7 @@ final class NodeStatusPrinter {
         if (hasZones) {
             columns.add(Column.ofText("zone"));
         }
-        try (RowWriter rows = shell.openRowWriter("status", columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.output().openRowWriter("status", columns.toArray(Column[]::new))) {
             for (ClusterView.Node node : view.nodes()) {
                 NodeRow row = NodeRow.forNode(view, node);
                 List<Object> cells = new ArrayList<>(Arrays.asList(

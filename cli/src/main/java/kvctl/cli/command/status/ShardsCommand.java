@@ -42,24 +42,25 @@ public final class ShardsCommand implements Callable<Integer> {
     public Integer call() {
         ShardStatusView view = ShardStatusView.poll(shell.connection());
         Console console = shell.console();
-        Diagnosis known = shell.isTableOutput() || view.shardMap().moves() > 0
+        Diagnosis known = shell.output().isTableOutput() || view.shardMap().moves() > 0
                 ? shell.connection().diagnose(view.cluster())
                 : null;
         // Output for programs keeps the states that the nodes report.
-        Diagnosis diagnosis = shell.isTableOutput() ? known : null;
-        if (console.isStdoutTty() && shell.isTableOutput()) {
+        Diagnosis diagnosis = shell.output().isTableOutput() ? known : null;
+        if (console.isStdoutTty() && shell.output().isTableOutput()) {
             new ShardGrid(console, view.shardMap()).draw();
         }
-        try (RowWriter rows = shell.openRowWriter(
-                "shards",
-                Column.ofInteger("shard"),
-                Column.ofText("group"),
-                Column.ofText("state"),
-                Column.ofText("moving_to"),
-                Column.ofInteger("keys"),
-                Column.ofByteSize("data_bytes", "BYTES"),
-                Column.ofInteger("reads"),
-                Column.ofInteger("writes"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "shards",
+                        Column.ofInteger("shard"),
+                        Column.ofText("group"),
+                        Column.ofText("state"),
+                        Column.ofText("moving_to"),
+                        Column.ofInteger("keys"),
+                        Column.ofByteSize("data_bytes", "BYTES"),
+                        Column.ofInteger("reads"),
+                        Column.ofInteger("writes"))) {
             for (int shard = 0; shard < view.shardMap().shardGroups().length; shard++) {
                 boolean isHandedOver =
                         known != null && known.shards().get(shard).isHandedOver();
@@ -107,7 +108,7 @@ public final class ShardsCommand implements Callable<Integer> {
         List<GroupDiagnosis> broken =
                 diagnosis.groups().stream().filter(GroupDiagnosis::needsRepair).toList();
         if (!broken.isEmpty()) {
-            DiagnosisText text = shell.describe(diagnosis);
+            DiagnosisText text = shell.output().describe(diagnosis);
             String remedy = text.remedyHint(broken);
             String message = text.availability() + (remedy == null ? "" : "\nhint: " + remedy);
             shell.console().println(MessageWrapper.wrap(shell.console(), message, 0));

@@ -65,7 +65,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         boolean hasTls = connection.targetCluster().credentials().folder() != null;
         printStatus(
                 view,
-                shell.isTableOutput() ? observe(view, connection.diagnose(view)) : connection.diagnose(view),
+                shell.output().isTableOutput() ? observe(view, connection.diagnose(view)) : connection.diagnose(view),
                 versions,
                 hasTls ? connection.sendAndAwait(client -> CertificateExpiry.fetch(client, view)) : Map.of(),
                 connection.targetCluster());
@@ -84,7 +84,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         if (!isUnknown) {
             return first;
         }
-        shell.sleep(OBSERVATION_MS);
+        shell.cancellation().sleep(OBSERVATION_MS);
         return first.withPoll(fetchDiagnostics(view));
     }
 
@@ -119,9 +119,9 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                     .println(StatusJsonEncoder.encode(target.name(), view, diagnosis, versions, certificateExpiries));
             return;
         }
-        if (shell.isTableOutput() && view.map().isOfPrograms()) {
+        if (shell.output().isTableOutput() && view.map().isOfPrograms()) {
             ExternalProgramStatusTable.print(shell, view, diagnosis);
-        } else if (shell.isTableOutput()) {
+        } else if (shell.output().isTableOutput()) {
             new NodeStatusPrinter(shell).printTable(view, diagnosis, versions);
             GroupStatusPrinter.print(shell, view, diagnosis);
         } else {
@@ -129,11 +129,11 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         }
         new StatusSummaryPrinter(shell, view, diagnosis).print(target);
         if (!certificateExpiries.isEmpty()) {
-            shell.printInfo(CertificateExpiry.formatSummary(certificateExpiries, System.currentTimeMillis()));
+            shell.output().printInfo(CertificateExpiry.formatSummary(certificateExpiries, System.currentTimeMillis()));
         }
         if (ProgramHostDir.existsIn(target.dir())) {
             ExternalProgramDiagnostic.readOnePerKind(ProgramHostDir.forCluster(target.dir()), 0)
-                    .forEach(remark -> shell.printInfo(remark.formatWithTime()));
+                    .forEach(remark -> shell.output().printInfo(remark.formatWithTime()));
         }
     }
 }

@@ -33,11 +33,11 @@ final class StatusSummaryPrinter {
         this.shell = shell;
         this.view = view;
         this.diagnosis = diagnosis;
-        this.text = shell.describe(diagnosis);
+        this.text = shell.output().describe(diagnosis);
     }
 
     void print(Target target) {
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             shell.console().println("");
             printAvailability(target);
             String tolerance = text.domainTolerance();
@@ -53,7 +53,7 @@ final class StatusSummaryPrinter {
                 isReplaceable
                         ? WipedNodeDetector.dataLossMessageWithHint(node)
                         : WipedNodeDetector.dataLossMessage(node)));
-        if (shell.isTableOutput() && !view.map().isOfPrograms()) {
+        if (shell.output().isTableOutput() && !view.map().isOfPrograms()) {
             view.groups().forEach(this::printBlockedReplicaMove);
             view.groups().forEach(this::printDivergedReplicas);
         }
@@ -61,8 +61,9 @@ final class StatusSummaryPrinter {
                 .filter(node ->
                         node.condition() == NodeCondition.FULL && node.causes().isEmpty())
                 .findFirst()
-                .ifPresent(node -> shell.printInfo(
-                        describeFullStorage(view.node(node.nodeId()).status().store())));
+                .ifPresent(node -> shell.output()
+                        .printInfo(describeFullStorage(
+                                view.node(node.nodeId()).status().store())));
         printDataLoss(target);
     }
 
@@ -94,11 +95,12 @@ final class StatusSummaryPrinter {
         if (!lost.hasNoAffectedGroups()) {
             printProblem(lost.describe() + "\n" + DoctorReport.hintToSentence(lost.recoveryHint(commandPrefix)));
         } else if (target.dir() == null && !possible.hasNoAffectedGroups()) {
-            shell.printInfo(possible.describeWithRecovery(commandPrefix));
+            shell.output().printInfo(possible.describeWithRecovery(commandPrefix));
         } else if (view.nodes().stream()
                 .anyMatch(node -> node.isUp() && !node.status().store().lasts())) {
-            shell.printInfo("All data is in memory. It lasts while a majority of each group's nodes keeps running; a"
-                    + " restarted node copies it from the others.");
+            shell.output()
+                    .printInfo("All data is in memory. It lasts while a majority of each group's nodes keeps running; a"
+                            + " restarted node copies it from the others.");
         }
     }
 

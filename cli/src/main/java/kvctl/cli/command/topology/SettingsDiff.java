@@ -165,7 +165,7 @@ final class SettingsDiff {
                                 && !dir.state(node.name()).alive())
                 .toList();
         checkNodesCanStart(shell, nodes);
-        shell.printInfo("Applying " + String.join(", ", names) + " " + describeRestart() + ".");
+        shell.output().printInfo("Applying " + String.join(", ", names) + " " + describeRestart() + ".");
         if (needsSimultaneousRestart()) {
             shell.selection().disconnect();
             new LocalNodeProcesses(shell, dir, target).restart(nodes, this::writeTarget, waitMs);

@@ -179,13 +179,13 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
 
     public int printCommands(Shell shell) {
         List<List<String>> commands = planCommands();
-        try (RowWriter rows = shell.openRowWriter("cluster-changes", Column.ofText("command"))) {
+        try (RowWriter rows = shell.output().openRowWriter("cluster-changes", Column.ofText("command"))) {
             commands.forEach(command -> rows.writeRow(formatCommand(command)));
         }
         reportAddressConflicts(shell);
         String settings = describeSettings();
         if (!settings.isEmpty()) {
-            shell.printInfo(settings + ".");
+            shell.output().printInfo(settings + ".");
         }
         return 0;
     }
@@ -231,12 +231,13 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
         code = code != 0 ? code : applyMembers(shell, runner);
         code = code != 0 ? code : applySettings(shell, runner, waitMs);
         if (code != 0) {
-            shell.printInfo("The remaining changes were not made; run the same command again to continue.");
+            shell.output().printInfo("The remaining changes were not made; run the same command again to continue.");
         } else if (!reportAddressConflicts(shell)) {
-            shell.printInfo(
-                    List.of().equals(tryPlanCommands())
-                            ? "Cluster '" + dir.name() + "' now matches " + file + "."
-                            : "Run the same command again to continue.");
+            shell.output()
+                    .printInfo(
+                            List.of().equals(tryPlanCommands())
+                                    ? "Cluster '" + dir.name() + "' now matches " + file + "."
+                                    : "Run the same command again to continue.");
         }
         return code;
     }
@@ -252,7 +253,7 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
         List<List<String>> next = planCommands();
         for (int round = 0; round < MAX_APPLY_ROUNDS && next != null && !next.isEmpty(); round++) {
             for (List<String> command : next) {
-                shell.printInfo(formatCommand(command));
+                shell.output().printInfo(formatCommand(command));
                 int code = runner.runNested(Stream.concat(Stream.of("-c", dir.name()), command.stream())
                         .toArray(String[]::new));
                 if (code != 0) {
@@ -269,7 +270,8 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
     /** Reports the added nodes that have a different address in the file, and returns whether there are any. */
     private boolean reportAddressConflicts(Shell shell) {
         List<String> conflicts = findChangedNodeAddresses(StoredTopology.read(dir), desired);
-        conflicts.forEach(node -> shell.printInfo("An added node keeps its address; in " + file + " write " + node));
+        conflicts.forEach(
+                node -> shell.output().printInfo("An added node keeps its address; in " + file + " write " + node));
         return !conflicts.isEmpty();
     }
 }

@@ -114,7 +114,7 @@ public record UnappliedChanges(String message, String hint) {
 
     public void print(Shell shell) {
         shell.console().printErr(message);
-        shell.console().printErr("hint: " + shell.formatHint(hint).replace("\n", "\n      "));
+        shell.console().printErr("hint: " + shell.output().formatHint(hint).replace("\n", "\n      "));
     }
 
     public UserException toException(ExitCode code) {

@@ -115,7 +115,7 @@ public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
 
     /** Returns a handle for listing, injecting and removing faults on the cluster's nodes. */
     public RunningFaults faultController() {
-        return new RunningFaults(map, this::sendFaultRequests, shell::sleep);
+        return new RunningFaults(map, this::sendFaultRequests, shell.cancellation()::sleep);
     }
 
     /** Sends fault requests to nodes concurrently and returns the responses in the order of the requests. */

@@ -68,7 +68,7 @@ public final class ResultFiles {
         }
         try {
             content.write(file);
-            shell.printInfo(description + " is in " + file + ".");
+            shell.output().printInfo(description + " is in " + file + ".");
             return true;
         } catch (IOException e) {
             shell.console().printErr(formatWriteError(file, e));

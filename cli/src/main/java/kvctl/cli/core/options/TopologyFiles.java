@@ -19,7 +19,7 @@ public final class TopologyFiles {
     /** Reads the file that a command was given, or standard input for {@code -}. */
     public static TopologyFile read(Shell shell, Path file) {
         boolean isStdin = file.toString().equals("-");
-        if (isStdin && shell.isStdinReservedForCommands()) {
+        if (isStdin && shell.session().isStdinReservedForCommands()) {
             throw UserException.usage(
                     "Standard input is already used for the commands, so it can't supply a topology, too.",
                     "save the topology in a file, and give its name");

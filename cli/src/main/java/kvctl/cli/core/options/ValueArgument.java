@@ -26,7 +26,7 @@ public final class ValueArgument {
     }
 
     private static byte[] readStdin(Shell shell, CommandSpec command) {
-        if (shell.isStdinReservedForCommands()) {
+        if (shell.session().isStdinReservedForCommands()) {
             throw UserException.usage(
                     "Standard input is already used for the commands, so it can't supply a value, too.",
                     command.findOption("--from-file") != null

@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * An input stream whose reads throw {@link Shell.CancelledException} once the running command is cancelled. A read from
+ * An input stream whose reads throw {@link CancelledException} once the running command is cancelled. A read from
  * a pipe or a terminal cannot be interrupted, so a read that may block runs on another thread. That thread consumes the
  * next input even after a cancellation, so this stream is not suitable for the REPL's terminal.
  *
@@ -36,7 +36,8 @@ public final class CancellableInputStream extends InputStream {
         if (Files.isRegularFile(file)) {
             return new CancellableInputStream(shell, Files.newInputStream(file), true);
         }
-        return new CancellableInputStream(shell, shell.callCancellably(() -> Files.newInputStream(file)));
+        return new CancellableInputStream(
+                shell, shell.cancellation().callCancellably(() -> Files.newInputStream(file)));
     }
 
     @Override
@@ -47,17 +48,17 @@ public final class CancellableInputStream extends InputStream {
 
     @Override
     public int read(byte[] bytes, int offset, int length) throws IOException {
-        shell.throwIfCancelled();
+        shell.cancellation().throwIfCancelled();
         if (length == 0 || isRegularFile || available() > 0) {
             return in.read(bytes, offset, length);
         }
         // An abandoned read must not write to the caller's array.
         byte[] buffer = new byte[Math.min(length, MAX_BLOCKING_READ_BYTES)];
-        int count = shell.callCancellably(() -> in.read(buffer));
+        int count = shell.cancellation().callCancellably(() -> in.read(buffer));
         System.arraycopy(buffer, 0, bytes, offset, Math.max(0, count));
         if (count < 0 && !isAtEnd) {
             SignalDispatcher.awaitPendingSignals(shell);
-            shell.throwIfCancelled();
+            shell.cancellation().throwIfCancelled();
         }
         isAtEnd = count < 0;
         return count;

@@ -55,7 +55,7 @@ public final class ClusterAdmin {
                     connection.fetchClusterViewWithFullTimeout().nodes()) {
                 if (!node.isUp() && emptyIds.contains(node.info().nodeId())) {
                     nodeIds.add(node.info().nodeId());
-                    shell.printInfo(node.info().name() + " does not respond, so it gets no replicas.");
+                    shell.output().printInfo(node.info().name() + " does not respond, so it gets no replicas.");
                 }
             }
         }
@@ -86,14 +86,16 @@ public final class ClusterAdmin {
 
     /** Waits until a node accepted by {@code isWanted} leads the group, and returns that node, or null on timeout. */
     public ClusterView.@Nullable Node awaitLeader(ShardMap known, int groupId, IntPredicate isWanted, long timeoutMs) {
-        return shell.pollUntil(
-                timeoutMs,
-                POLL_INTERVAL_MS,
-                () -> {
-                    ClusterView.Node leader = connection.fetchClusterView(known).leader(groupId);
-                    return leader != null && isWanted.test(leader.info().nodeId()) ? leader : null;
-                },
-                Objects::nonNull);
+        return shell.cancellation()
+                .pollUntil(
+                        timeoutMs,
+                        POLL_INTERVAL_MS,
+                        () -> {
+                            ClusterView.Node leader =
+                                    connection.fetchClusterView(known).leader(groupId);
+                            return leader != null && isWanted.test(leader.info().nodeId()) ? leader : null;
+                        },
+                        Objects::nonNull);
     }
 
     /**
@@ -148,8 +150,9 @@ public final class ClusterAdmin {
         } catch (KvException e) {
             if (e.code() == KvException.Code.CONFLICT) {
                 // The controller names its remedies in the message.
-                String message =
-                        shell.settings().outputFormat().isJson() ? e.getMessage() : shell.formatHint(e.getMessage());
+                String message = shell.settings().outputFormat().isJson()
+                        ? e.getMessage()
+                        : shell.output().formatHint(e.getMessage());
                 throw new UserException(ExitCode.CONFLICT, message, "kvctl query; kvctl migrations", e);
             }
             throw e;
@@ -182,7 +185,8 @@ public final class ClusterAdmin {
 
     ShardMap awaitShardMap(long number, long timeoutMs) {
         Predicate<ShardMap> isCurrent = map -> map.number() >= number;
-        return shell.pollUntil(timeoutMs, POLL_INTERVAL_MS, () -> connection.fetchShardMap(isCurrent), isCurrent);
+        return shell.cancellation()
+                .pollUntil(timeoutMs, POLL_INTERVAL_MS, () -> connection.fetchShardMap(isCurrent), isCurrent);
     }
 
     private AdminClient admin() {

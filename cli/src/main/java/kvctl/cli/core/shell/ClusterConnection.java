@@ -156,7 +156,7 @@ public final class ClusterConnection implements AutoCloseable {
         String verb = write.op().word();
         // Record the write as in flight before sending it, so that a signal that arrives before awaitWrite starts still
         // reports its outcome as unknown.
-        shell.setInFlightWrite(verb + " " + KeyTextCodec.formatForMessage(write.key()));
+        shell.cancellation().setInFlightWrite(verb + " " + KeyTextCodec.formatForMessage(write.key()));
         return awaitWrite(verb, write.key(), sendWrite(write));
     }
 
@@ -174,7 +174,7 @@ public final class ClusterConnection implements AutoCloseable {
      * @param id the request id of an earlier transaction to retry, or null for a new request
      */
     public Result transact(String verb, Txn txn, @Nullable RequestId id) {
-        shell.setInFlightWrite(verb + " " + KeyTextCodec.formatForMessage(txn.firstKey()));
+        shell.cancellation().setInFlightWrite(verb + " " + KeyTextCodec.formatForMessage(txn.firstKey()));
         return awaitWrite(verb, txn.firstKey(), client().txnAsync(txn, id));
     }
 
@@ -216,14 +216,14 @@ public final class ClusterConnection implements AutoCloseable {
         return client(reads).admin().scanShard(shardId, prefix, from, limit);
     }
 
-    /** Waits for a future like {@link Shell#await}, and adds the likely cause to the message of a failed request. */
+    /** Waits for a future like {@link Cancellation#await}, and adds the likely cause to the message of a failed request. */
     public <T> T await(CompletableFuture<T> future) {
         return await(future, FailedRequest.ANY);
     }
 
     <T> T await(CompletableFuture<T> future, FailedRequest request) {
         try {
-            return shell.await(future);
+            return shell.cancellation().await(future);
         } catch (KvException e) {
             stale = e.code() == KvException.Code.WRONG_CLUSTER
                     || e.code() == KvException.Code.FORBIDDEN
@@ -350,7 +350,7 @@ public final class ClusterConnection implements AutoCloseable {
 
     private Result awaitResult(FailedRequest request, CompletableFuture<Result> future) {
         Result result = await(future, request);
-        shell.recordRequestResult(result, (shell.clock().nowNs() - requestStartNs) / 1e6);
+        shell.session().recordRequestResult(result, (shell.clock().nowNs() - requestStartNs) / 1e6);
         return result;
     }
 
@@ -360,30 +360,29 @@ public final class ClusterConnection implements AutoCloseable {
      */
     public Result awaitWrite(String verb, byte[] key, CompletableFuture<Result> future) {
         String description = verb + " " + KeyTextCodec.formatForMessage(key);
-        shell.setInFlightWrite(description);
+        shell.cancellation().setInFlightWrite(description);
         try {
             return awaitResult(new FailedRequest(Kind.WRITE, key, 0), future);
-        } catch (Shell.CancelledException e) {
+        } catch (CancelledException e) {
             throw cancelledWriteError(description, CliText.commandForHint("get", Bytes.toText(key), ""), e);
         } finally {
-            shell.setInFlightWrite(null);
+            shell.cancellation().setInFlightWrite(null);
         }
     }
 
     <T> T runTrackingInFlightWrite(String description, String hint, Supplier<T> operation) {
-        shell.setInFlightWrite(description);
+        shell.cancellation().setInFlightWrite(description);
         try {
             return operation.get();
-        } catch (Shell.CancelledException e) {
+        } catch (CancelledException e) {
             throw cancelledWriteError(description, hint, e);
         } finally {
-            shell.setInFlightWrite(null);
+            shell.cancellation().setInFlightWrite(null);
         }
     }
 
     /** Creates the "outcome unknown" error for a write that the user cancelled while it was in flight. */
-    public UserException cancelledWriteError(
-            String description, @Nullable String hint, Shell.CancelledException cause) {
+    public UserException cancelledWriteError(String description, @Nullable String hint, CancelledException cause) {
         String verb = SignalDispatcher.terminationCode(shell) == null ? "cancelled" : "interrupted";
         return new UserException(
                 ExitCode.UNKNOWN_OUTCOME,

@@ -63,15 +63,15 @@ public final class ClusterWait {
         this.obstacleFinder = obstacleFinder;
         this.display = new ProgressDisplay(shell);
         this.startNs = shell.clock().nowNs();
-        Long deadlineMs = shell.waitDeadlineMs();
+        Long deadlineMs = shell.session().waitDeadlineMs();
         this.limitMs = deadlineMs == null ? Time.FOREVER_MS : deadlineMs - startNs / 1_000_000;
         this.blockedLimitMs = holdsPrompt(shell) ? 0 : Time.FOREVER_MS;
     }
 
     /** Returns whether the running command keeps a user from typing the next one. */
     public static boolean holdsPrompt(Shell shell) {
-        return shell.isRepl()
-                && shell.scriptPosition() == null
+        return shell.session().isRepl()
+                && shell.session().scriptPosition() == null
                 && shell.console().isInteractive();
     }
 
@@ -105,7 +105,8 @@ public final class ClusterWait {
         return during(() -> {
             T value = poll.get();
             while (!isDone.test(value) && shouldContinue()) {
-                shell.sleep(Math.max(MIN_POLL_INTERVAL_MS, Math.min(MAX_POLL_INTERVAL_MS, elapsedMs() / 10)));
+                shell.cancellation()
+                        .sleep(Math.max(MIN_POLL_INTERVAL_MS, Math.min(MAX_POLL_INTERVAL_MS, elapsedMs() / 10)));
                 value = poll.get();
             }
             return value;
@@ -142,10 +143,10 @@ public final class ClusterWait {
 
     private void diagnose() {
         GlobalSettings settings = shell.settings();
-        shell.applySettings(settings.withTimeout(ClusterView.NODE_TIMEOUT_MS));
+        shell.session().applySettings(settings.withTimeout(ClusterView.NODE_TIMEOUT_MS));
         try {
             Diagnosis diagnosis = shell.connection().diagnose();
-            DiagnosisText text = shell.describe(diagnosis);
+            DiagnosisText text = shell.output().describe(diagnosis);
             List<Cause> causes = obstacleFinder.apply(new ObstacleFinder(diagnosis, text));
             obstacles = causes.stream().map(cause -> cause.format(" ")).toList();
             isBlocked = causes.stream().anyMatch(cause -> !cause.remedy().isEmpty())
@@ -154,7 +155,7 @@ public final class ClusterWait {
             obstacles = List.of(); // The caller's own poll reports an unreachable cluster.
             isBlocked = false;
         } finally {
-            shell.applySettings(settings);
+            shell.session().applySettings(settings);
         }
     }
 
@@ -170,7 +171,7 @@ public final class ClusterWait {
         if (!shell.settings().outputFormat().isJson()) {
             display.eraseLine();
             progress = display.canRedraw() ? "" : progress;
-            shell.printInfo(note);
+            shell.output().printInfo(note);
         }
     }
 
@@ -187,7 +188,7 @@ public final class ClusterWait {
 
     private synchronized void finish() {
         needsAnnouncement = false;
-        if (!shell.isCancelled()) { // After Ctrl-C, the terminal has moved the cursor.
+        if (!shell.cancellation().isCancelled()) { // After Ctrl-C, the terminal has moved the cursor.
             display.eraseLine();
         }
     }

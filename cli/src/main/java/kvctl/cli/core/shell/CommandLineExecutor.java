@@ -98,7 +98,7 @@ public final class CommandLineExecutor {
             // A broken pipe is not an error: the shell command has stopped reading because it has enough input.
             code = 0;
         } finally {
-            shell.setOutputClosed(false);
+            shell.output().setOutputClosed(false);
             closeQuietly(process.getOutputStream());
             console.restoreOutput(previous);
         }
@@ -112,10 +112,12 @@ public final class CommandLineExecutor {
         }
         // Only scripts use the exit code of the piped shell command. In the REPL, a grep without matches is not a
         // failure.
-        boolean inScript = shell.scriptPosition() != null;
+        boolean inScript = shell.session().scriptPosition() != null;
         int pipeExitCode = code == 0 && inScript && !process.isAlive() ? process.exitValue() : 0;
         if (pipeExitCode != 0) {
-            shell.printInfo(shell.scriptPosition() + ": '" + pipe.strip() + "' exited with code " + pipeExitCode + ".");
+            shell.output()
+                    .printInfo(shell.session().scriptPosition() + ": '" + pipe.strip() + "' exited with code "
+                            + pipeExitCode + ".");
         }
         return code == 0 ? pipeExitCode : code;
     }

@@ -39,7 +39,7 @@ public final class ConfirmPrompt {
                 console.setImpliedOption("--yes");
             }
             return isYes;
-        } catch (Shell.CancelledException e) {
+        } catch (CancelledException e) {
             throw new UserException(ExitCode.INTERRUPTED, "Cancelled: nothing was changed.", null, e);
         } catch (IOException e) {
             return false;
@@ -59,14 +59,14 @@ public final class ConfirmPrompt {
                 .terminal(terminal)
                 .option(LineReader.Option.DISABLE_EVENT_EXPANSION, true)
                 .build();
-        return shell.callInterruptibly(() -> {
+        return shell.cancellation().callInterruptibly(() -> {
             try {
                 return reader.readLine(prompt.replace("%", "%%") + "\n");
             } catch (UserInterruptException e) {
-                shell.cancel();
+                shell.cancellation().cancel();
                 throw e;
             } catch (EndOfFileException | IOError e) {
-                shell.throwIfCancelled(); // SIGHUP accompanies the closing of the terminal.
+                shell.cancellation().throwIfCancelled(); // SIGHUP accompanies the closing of the terminal.
                 return null;
             } finally {
                 TerminalSettings.releaseInput(terminal);

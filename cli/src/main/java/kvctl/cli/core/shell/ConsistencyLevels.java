@@ -88,7 +88,7 @@ public final class ConsistencyLevels {
      */
     public static void printReadFreshness(Shell shell, @Nullable Result result) {
         if (result != null && result.relaxed() != null && shell.console().isStderrTty()) {
-            shell.printInfo(describeFreshness(result));
+            shell.output().printInfo(describeFreshness(result));
         }
     }
 

@@ -85,7 +85,7 @@ public final class ErrorReporter {
     public int report(Throwable error, Predicate<String> hasOption) {
         if (error instanceof Console.BrokenPipeException) {
             // Record the broken pipe in a flag, because picocli would swallow an exception thrown here.
-            shell.setOutputClosed(true);
+            shell.output().setOutputClosed(true);
             return ExitCode.OK.code();
         }
         UserException userError = applySignalExitCode(applyCommandOutcome(toUserException(error, hasOption)));
@@ -93,7 +93,7 @@ public final class ErrorReporter {
         if (muted) {
             return userError.code().code();
         }
-        if (shell.isCancelled()) {
+        if (shell.cancellation().isCancelled()) {
             flushIgnoringBrokenPipe();
         }
         if (shell.settings().outputFormat().isJson()) {
@@ -149,10 +149,12 @@ public final class ErrorReporter {
         if (error instanceof UserException userError) {
             return userError;
         }
-        if (error instanceof Shell.CancelledException || error instanceof InterruptedException) {
+        if (error instanceof CancelledException || error instanceof InterruptedException) {
             // A second Ctrl-C interrupts the command's thread.
             return new UserException(
-                    ExitCode.INTERRUPTED, "Cancelled.", shell.interruptPolicy().hint());
+                    ExitCode.INTERRUPTED,
+                    "Cancelled.",
+                    shell.cancellation().interruptPolicy().hint());
         }
         if (error instanceof InvalidPathException path) {
             return invalidPathError(path);
@@ -219,13 +221,14 @@ public final class ErrorReporter {
 
     private void print(UserException error) {
         Console console = shell.console();
-        String where = shell.scriptPosition() == null ? "" : shell.scriptPosition() + ": ";
+        String where =
+                shell.session().scriptPosition() == null ? "" : shell.session().scriptPosition() + ": ";
         String message = MessageWrapper.wrap(console, escapeForTerminal(error.getMessage()), where.length());
         console.printErr(where + console.colorizeForStderr(Color.RED, message));
         String hint = hintFor(error);
         // A lesson has provoked its error, and explains it itself.
-        if (hint != null && !shell.isConfinedToCluster()) {
-            String wrapped = shell.formatHint(escapeForTerminal(hint), HINT_LABEL.length());
+        if (hint != null && !shell.session().isConfinedToCluster()) {
+            String wrapped = shell.output().formatHint(escapeForTerminal(hint), HINT_LABEL.length());
             console.printErr(console.colorizeForStderr(Color.DIM, HINT_LABEL)
                     + wrapped.replace("\n", "\n" + " ".repeat(HINT_LABEL.length())));
         }
@@ -259,8 +262,8 @@ public final class ErrorReporter {
         if (error.hint() != null) {
             json.writeField("hint", ShellHints.adapt(LargeValues.abbreviate(error.hint())));
         }
-        if (shell.scriptPosition() != null) {
-            json.writeField("at", shell.scriptPosition().toString());
+        if (shell.session().scriptPosition() != null) {
+            json.writeField("at", shell.session().scriptPosition().toString());
         }
         json.writeField("retryable", error.code().retryable());
         json.writeField(

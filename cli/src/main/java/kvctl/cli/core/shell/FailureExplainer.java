@@ -57,7 +57,9 @@ final class FailureExplainer {
                 ? shell.diagnoser(target).findPausedNodesIfHalted()
                 : List.of();
         if (!paused.isEmpty()) {
-            return error.because((shell.isRepl() ? "kvctl" : shell.settings().commandPrefix()) + " resume all")
+            return error.because((shell.session().isRepl()
+                                    ? "kvctl"
+                                    : shell.settings().commandPrefix()) + " resume all")
                     .withExplanation("No node responds: " + DiagnosisText.list(paused, "and")
                             + (paused.size() == 1 ? " is" : " are") + " paused.");
         }
@@ -97,9 +99,10 @@ final class FailureExplainer {
             String furtherHint = lost.hasNoAffectedGroups()
                     ? locateFullDisk(diagnosis)
                     : lost.describeWithRecovery(shell.settings().commandPrefix());
-            return new FailureExplanation(error, request, diagnosis, shell.describe(diagnosis), colocatedNodeId)
+            return new FailureExplanation(
+                            error, request, diagnosis, shell.output().describe(diagnosis), colocatedNodeId)
                     .explain(furtherHint, !shell.console().isStderrTty());
-        } catch (KvException | UserException | Shell.CancelledException e) {
+        } catch (KvException | UserException | CancelledException e) {
             return error; // A failure to diagnose the cluster must not hide the original error.
         } finally {
             isExplaining = false;

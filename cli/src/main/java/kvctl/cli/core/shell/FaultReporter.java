@@ -23,17 +23,17 @@ public record FaultReporter(Shell shell) {
 
     /** Prints a sentence in place of a table, or as a note if standard output is for a program. */
     public void print(String sentence) {
-        if (shell.isTableOutput()) {
-            shell.console().println(shell.formatHint(sentence, 0));
+        if (shell.output().isTableOutput()) {
+            shell.console().println(shell.output().formatHint(sentence, 0));
         } else {
-            shell.printInfo(sentence);
+            shell.output().printInfo(sentence);
         }
     }
 
     /** Prints a cause. In a table, a remedy that does not fit behind it gets its own line. */
     public void print(Cause cause) {
         String line = cause.format(" ");
-        boolean fits = !shell.isTableOutput()
+        boolean fits = !shell.output().isTableOutput()
                 || MessageWrapper.wrap(shell.console(), line, 0).equals(line);
         print(fits ? line : cause.format("\n"));
     }
@@ -41,13 +41,15 @@ public record FaultReporter(Shell shell) {
     /** Prints what the faults do to reads and writes, now that one has been added. */
     public void printEffect(Diagnosis diagnosis) {
         if (usesQuorums()) {
-            print(shell.describe(diagnosis).effect());
+            print(shell.output().describe(diagnosis).effect());
         }
     }
 
     /** Prints the command, given without {@code kvctl}, that undoes what has just been done. */
     public void printUndo(String command) {
-        shell.printInfo("undo: " + (shell.isRepl() ? "kvctl" : shell.settings().commandPrefix()) + " " + command);
+        shell.output()
+                .printInfo("undo: "
+                        + (shell.session().isRepl() ? "kvctl" : shell.settings().commandPrefix()) + " " + command);
     }
 
     /** Prints what is still broken after a repair, or that nothing is. Returns null if no node responds. */
@@ -55,19 +57,20 @@ public record FaultReporter(Shell shell) {
         Diagnosis diagnosis;
         try {
             // Until the nodes have reconnected, a link that has just been healed looks like a failure of the network.
-            diagnosis = shell.pollUntil(
-                    NodeReport.CONNECT_TIME_MS,
-                    POLL_INTERVAL_MS,
-                    () -> shell.connection().diagnose(),
-                    FaultReporter::hasReconnected);
+            diagnosis = shell.cancellation()
+                    .pollUntil(
+                            NodeReport.CONNECT_TIME_MS,
+                            POLL_INTERVAL_MS,
+                            () -> shell.connection().diagnose(),
+                            FaultReporter::hasReconnected);
         } catch (KvException | UserException e) {
             print("No node responds.");
             return null;
         }
-        if (shell.isConfinedToCluster()) {
+        if (shell.session().isConfinedToCluster()) {
             return diagnosis; // A lesson knows its own faults, and removes them itself.
         }
-        DiagnosisText text = shell.describe(diagnosis);
+        DiagnosisText text = shell.output().describe(diagnosis);
         if (diagnosis.isHealthy() || usesQuorums()) {
             print(diagnosis.isHealthy() ? "The cluster is healthy." : text.availability());
         }

@@ -34,7 +34,7 @@ public final class HelpOverview {
 
     static void print(Shell shell) {
         Console console = shell.console();
-        boolean isRepl = shell.isRepl();
+        boolean isRepl = shell.session().isRepl();
         if (!isRepl) {
             console.println(TAGLINE + "\n");
         }

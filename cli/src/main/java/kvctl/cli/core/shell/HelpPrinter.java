@@ -63,7 +63,7 @@ public final class HelpPrinter {
 
     private static void printUsage(Shell shell, CommandSpec spec) {
         arrangeSections(spec);
-        if (OperatingSystem.IS_WINDOWS && !shell.isRepl()) {
+        if (OperatingSystem.IS_WINDOWS && !shell.session().isRepl()) {
             spec.usageMessage()
                     .footer(ShellHints.adaptExamplesForWindows(
                             spec.usageMessage().footer()));

@@ -43,14 +43,14 @@ public final class MissingKeyHints {
     public void printHintIfScanEmpty(long keyCount, String prefix) {
         String hint = keyCount > 0 ? null : explainSuspiciousPrefix(prefix);
         if (hint != null) {
-            shell.printInfo(noKeyMessage(prefix) + hint);
+            shell.output().printInfo(noKeyMessage(prefix) + hint);
         }
     }
 
     /** Like {@link #printHintIfScanEmpty}, but never leaves an empty list on a terminal unexplained. */
     public void printNoteIfListEmpty(long keyCount, String prefix) {
         if (keyCount == 0 && shell.console().isStdoutTty() && explainSuspiciousPrefix(prefix) == null) {
-            shell.printInfo(prefix.isEmpty() ? "There are no keys." : noKeyMessage(prefix) + ".");
+            shell.output().printInfo(prefix.isEmpty() ? "There are no keys." : noKeyMessage(prefix) + ".");
         }
         printHintIfScanEmpty(keyCount, prefix);
     }

@@ -62,7 +62,7 @@ public final class ReplicaChange {
     public void warnIfToleranceIsLost() {
         DomainLossWarning warning = new DomainLossWarning(previousMap);
         groups.forEach(group -> warning.addGroup(group.name(), group.before(), group.after()));
-        warning.lines().forEach(shell::printInfo);
+        warning.lines().forEach(shell.output()::printInfo);
     }
 
     /**
@@ -81,8 +81,9 @@ public final class ReplicaChange {
             if (wait.until(() -> shell.connection().admin().countPendingMigrations() == 0)) {
                 return wait.formatDuration();
             }
-        } catch (Shell.CancelledException e) {
-            shell.printInfo("The moves of the replicas have not finished; kvctl wait migrated waits for them.");
+        } catch (CancelledException e) {
+            shell.output()
+                    .printInfo("The moves of the replicas have not finished; kvctl wait migrated waits for them.");
             throw e;
         }
         throw wait.failure(

@@ -130,7 +130,9 @@ public final class SignalDispatcher implements SignalHandler {
     /** Keeps the first signal from terminating the process. The signal is forgotten once the last deferral is closed. */
     static Registration deferTermination(Shell shell) {
         SignalDispatcher dispatcher = installed;
-        if (dispatcher == null || !dispatcher.shell.equals(shell) || shell.isRepl()) {
+        if (dispatcher == null
+                || !dispatcher.shell.equals(shell)
+                || shell.session().isRepl()) {
             return () -> {};
         }
         dispatcher.countStopRequests(1);
@@ -158,7 +160,7 @@ public final class SignalDispatcher implements SignalHandler {
         if (installed == null || !installed.shell.equals(shell)) {
             return;
         }
-        shell.sleep(SEND_DELAY_MS);
+        shell.cancellation().sleep(SEND_DELAY_MS);
         // The JVM starts the handler threads in the order of the signals' numbers, so that of SIGURG comes last.
         CountDownLatch dispatched = new CountDownLatch(1);
         try {
@@ -166,10 +168,10 @@ public final class SignalDispatcher implements SignalHandler {
             Signal.handle(marker, signal -> dispatched.countDown());
             Signal.raise(marker);
         } catch (IllegalArgumentException e) {
-            shell.sleep(DISPATCH_DELAY_MS); // Windows has no SIGURG.
+            shell.cancellation().sleep(DISPATCH_DELAY_MS); // Windows has no SIGURG.
             return;
         }
-        shell.pollUntil(SHORT_WAIT_MS, 1, () -> dispatched.getCount() == 0 && !isHandlerRunning());
+        shell.cancellation().pollUntil(SHORT_WAIT_MS, 1, () -> dispatched.getCount() == 0 && !isHandlerRunning());
     }
 
     /** Recognizes a handler's thread by the name that the JVM gives it, because it may not have run any code yet. */
@@ -226,7 +228,7 @@ public final class SignalDispatcher implements SignalHandler {
         if (handler != null && handler.test(signal.getName())) {
             return;
         }
-        InterruptPolicy policy = shell.interruptPolicy();
+        InterruptPolicy policy = shell.cancellation().interruptPolicy();
         if (policy == InterruptPolicy.NODE) {
             Runtime.getRuntime().exit(code);
         }
@@ -270,7 +272,7 @@ public final class SignalDispatcher implements SignalHandler {
     }
 
     private void terminate(InterruptPolicy policy, int code) {
-        shell.cancel();
+        shell.cancellation().cancel();
         start(Event.STOP);
         List<Thread> cleanups = start(Event.TERMINATE);
         if (!Poll.until(SHORT_WAIT_MS, POLL_INTERVAL_MS, () -> isCommandFinished) && policy.needsCleanup()) {
@@ -296,8 +298,8 @@ public final class SignalDispatcher implements SignalHandler {
         if (!isCommandFinished) {
             join(start(Event.ABORT), SHORT_WAIT_MS);
             TemporaryFiles.deleteAll();
-            String write = shell.inFlightWrite();
-            String hint = shell.interruptPolicy().hint();
+            String write = shell.cancellation().inFlightWrite();
+            String hint = shell.cancellation().interruptPolicy().hint();
             String message = write == null
                     ? "Cancelled."
                     : write + " was interrupted: outcome unknown, it may still be applied.";

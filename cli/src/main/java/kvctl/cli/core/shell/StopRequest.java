@@ -24,7 +24,7 @@ public final class StopRequest implements AutoCloseable {
     /** Returns the exit code for the signal or cancellation that requested the stop, or 0 if none did. */
     public int exitCode() {
         int signalled = SignalDispatcher.signalExitCode(shell);
-        return signalled == 0 && shell.isCancelled() ? ExitCode.INTERRUPTED.code() : signalled;
+        return signalled == 0 && shell.cancellation().isCancelled() ? ExitCode.INTERRUPTED.code() : signalled;
     }
 
     public boolean isStopRequested() {

@@ -110,7 +110,7 @@ public record WriteRequest(
                     Column.ofBoolean("may_be_lost")));
             cells.addAll(List.of("leader", result.node(), accepted.term(), true));
         }
-        try (RowWriter rows = shell.openSingleRowWriter(verb, columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.output().openSingleRowWriter(verb, columns.toArray(Column[]::new))) {
             rows.writeRow(cells.toArray());
         }
         return 0;

@@ -50,7 +50,7 @@ final class CommandChecker implements AutoCloseable {
         }
         ClusterCommand command =
                 line.command().bind(name -> List.of(sampleValue(name))).command();
-        shell.cancel(); // A command such as 'wait' would otherwise wait for the cluster.
+        shell.cancellation().cancel(); // A command such as 'wait' would otherwise wait for the cluster.
         UserException error =
                 missingCluster.runCommand(command, CommandRunMode.QUIET).error();
         return error != null && error.code() == ExitCode.USAGE ? error.getMessage() : null;

@@ -81,7 +81,8 @@ public final class Lecture implements AutoCloseable {
 
     private static Lecture withTemporaryCluster(Shell shell, Supplier<List<Lesson>> source, boolean isSharded) {
         int nodeCount = isSharded ? 6 : 5;
-        shell.printInfo("Starting a temporary cluster of " + nodeCount + " nodes, which is removed at the end.");
+        shell.output()
+                .printInfo("Starting a temporary cluster of " + nodeCount + " nodes, which is removed at the end.");
         String settings = isSharded ? SHARDING_TOPOLOGY : RAFT_TOPOLOGY;
         return new Lecture(shell, source, LocalNodes.start(nodeCount, ports -> createTopology(ports, settings)));
     }

@@ -68,8 +68,8 @@ public final class LessonCommand implements Callable<Integer> {
     public Integer call() {
         if (name == null) {
             listByLecture(Lecture.builtInLessons(shell));
-            if (shell.isTableOutput()) {
-                shell.printInfo("To start a lesson: kvctl lesson NAME");
+            if (shell.output().isTableOutput()) {
+                shell.output().printInfo("To start a lesson: kvctl lesson NAME");
             }
             return 0;
         }
@@ -83,9 +83,9 @@ public final class LessonCommand implements Callable<Integer> {
                 runLessons(lecture, shell, stop);
             }
             int code = stop.exitCode();
-            if (code != 0 && !shell.isRepl()) {
+            if (code != 0 && !shell.session().isRepl()) {
                 // Clear the cancellation, so that a script that continues after errors can run its next command.
-                shell.clearCancellation();
+                shell.cancellation().clear();
             }
             return code;
         }
@@ -143,7 +143,7 @@ public final class LessonCommand implements Callable<Integer> {
     /** Prints one table per lecture on a terminal, and a single list in all other formats. */
     private void listByLecture(List<Lesson> lessons) {
         List<String> lectures = lessons.stream().map(Lesson::lecture).distinct().toList();
-        if (!shell.isTableOutput() || lectures.size() == 1) {
+        if (!shell.output().isTableOutput() || lectures.size() == 1) {
             list(lessons);
             return;
         }
@@ -157,7 +157,8 @@ public final class LessonCommand implements Callable<Integer> {
     }
 
     private void list(List<Lesson> lessons) {
-        try (RowWriter rows = shell.openRowWriter("lesson-list", Column.ofText("name"), Column.ofText("title"))) {
+        try (RowWriter rows =
+                shell.output().openRowWriter("lesson-list", Column.ofText("name"), Column.ofText("title"))) {
             lessons.forEach(lesson -> rows.writeRow(lesson.name(), lesson.title()));
         }
     }

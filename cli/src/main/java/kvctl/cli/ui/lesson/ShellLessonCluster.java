@@ -14,10 +14,12 @@ import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.monitor.RaftEntrySummaryLookup;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.shell.CancelledException;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.ScriptPosition;
+import kvctl.cli.core.shell.SessionState;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.SignalDispatcher;
 import kvctl.client.KvException;
@@ -58,7 +60,7 @@ public final class ShellLessonCluster implements LessonCluster {
             // Name the cluster, because the lesson's other client has a shell of its own.
             settings = settings.withCluster(shell.selection().target().name());
         }
-        shell.applySettings(settings.withTimeout(Math.max(TIMEOUT_MS, settings.requestTimeoutMs())));
+        shell.session().applySettings(settings.withTimeout(Math.max(TIMEOUT_MS, settings.requestTimeoutMs())));
     }
 
     @Override
@@ -102,20 +104,21 @@ public final class ShellLessonCluster implements LessonCluster {
         ByteArrayOutputStream output = new ByteArrayOutputStream();
         Console.OutputDestination previousTarget =
                 console.redirectOutput(new Console.OutputDestination(output, console.isStdoutTty()));
-        ScriptPosition line = shell.scriptPosition();
-        shell.setScriptPosition(
-                null); // Do not attribute the errors of a lesson's commands to a line of the calling script.
-        shell.setConfinedToCluster(true);
+        ScriptPosition line = shell.session().scriptPosition();
+        shell.session()
+                .setScriptPosition(
+                        null); // Do not attribute the errors of a lesson's commands to a line of the calling script.
+        shell.session().setConfinedToCluster(true);
         int width = console.width();
         console.setTerminalSize(Math.max(0, width - TerminalLessonView.OUTPUT_INDENT.length()), console.height());
         try {
             List<String> args = new ArrayList<>(List.of("-q"));
             args.addAll(command.toArguments());
             shell.errorReporter().takeLastError();
-            shell.takeLastResult();
+            shell.session().takeLastResult();
             int code = runner.runNested(args.toArray(String[]::new));
             console.flush();
-            Shell.ResultWithLatency response = shell.takeLastResult();
+            SessionState.ResultWithLatency response = shell.session().takeLastResult();
             Result result = response == null ? null : response.result();
             if (shell.equals(otherClient)) {
                 otherClientAttempts = result == null ? 0 : result.attempts();
@@ -127,8 +130,8 @@ public final class ShellLessonCluster implements LessonCluster {
                     result == null ? null : new Responder(result.nodeId(), result.groupId()));
         } finally {
             console.setTerminalSize(width, console.height());
-            shell.setConfinedToCluster(false);
-            shell.setScriptPosition(line);
+            shell.session().setConfinedToCluster(false);
+            shell.session().setScriptPosition(line);
             console.restoreOutput(previousTarget);
         }
     }
@@ -186,13 +189,14 @@ public final class ShellLessonCluster implements LessonCluster {
 
     @Override
     public boolean awaitCondition(BooleanSupplier condition) {
-        return shell.pollUntil(shell.settings().requestTimeoutMs(), POLL_INTERVAL_MS, condition::getAsBoolean);
+        return shell.cancellation()
+                .pollUntil(shell.settings().requestTimeoutMs(), POLL_INTERVAL_MS, condition::getAsBoolean);
     }
 
     @Override
     public synchronized void cancelRunningCommand() {
         if (!isCleaningUp) {
-            shell.cancel();
+            shell.cancellation().cancel();
         }
     }
 
@@ -217,13 +221,13 @@ public final class ShellLessonCluster implements LessonCluster {
     @Override
     public void runCleanup(Runnable steps) {
         setCleaningUp(true);
-        boolean isCancelled = shell.isCancelled();
-        shell.clearCancellation();
+        boolean isCancelled = shell.cancellation().isCancelled();
+        shell.cancellation().clear();
         try {
             if (!shell.connection().targetCluster().isDown()) {
                 steps.run();
             }
-        } catch (KvException | UserException | Shell.CancelledException e) {
+        } catch (KvException | UserException | CancelledException e) {
             // Ignored: the next lesson repairs whatever is left, and this error must not hide the reason why the lesson
             // ended.
         } finally {
@@ -234,7 +238,7 @@ public final class ShellLessonCluster implements LessonCluster {
             initialMap = null;
             setCleaningUp(false);
             if (isCancelled) {
-                shell.cancel();
+                shell.cancellation().cancel();
             }
         }
     }

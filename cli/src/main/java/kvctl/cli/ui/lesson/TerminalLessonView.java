@@ -116,7 +116,7 @@ final class TerminalLessonView implements LessonView {
 
     @Override
     public void announceWait(String activity) {
-        shell.printInfo("  (" + activity + ")");
+        shell.output().printInfo("  (" + activity + ")");
     }
 
     @Override
@@ -161,10 +161,11 @@ final class TerminalLessonView implements LessonView {
             return null;
         }
         if (console.isStdinTty()) {
-            shell.printInfo("\n" + question);
+            shell.output().printInfo("\n" + question);
         }
         while (console.isStdinTty() && !isInputAvailable()) {
-            shell.sleep(INPUT_POLL_INTERVAL_MS); // Poll for input, because Ctrl-C cannot interrupt a blocking read.
+            shell.cancellation()
+                    .sleep(INPUT_POLL_INTERVAL_MS); // Poll for input, because Ctrl-C cannot interrupt a blocking read.
             if (isStopped.getAsBoolean()) {
                 return "q";
             }

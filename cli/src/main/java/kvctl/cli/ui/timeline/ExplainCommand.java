@@ -121,7 +121,7 @@ public final class ExplainCommand {
         operation = operationName;
         keyArg = keyText;
         isWrite = value != null;
-        shell.rejectRawFormat("explain");
+        shell.output().rejectRawFormat("explain");
         byte[] key = KeyTextCodec.parse(keyArg);
         ShardMap map = shell.connection().fetchShardMap();
         ShardMap.Group group = map.group(map.shardGroups()[Shards.forKey(key, map.shardGroups().length)]);
@@ -195,47 +195,50 @@ public final class ExplainCommand {
     }
 
     private Way fetchTrace(int nodeId, long traceId, int followers) {
-        return shell.pollUntil(
-                FOLLOWER_ACK_WAIT_MS,
-                POLL_INTERVAL_MS,
-                () -> NodePollResult.queryNodes(
-                                shell.connection(),
-                                List.of(nodeId),
-                                (client, id) -> Ways.of(client, id, traceId, NodePollResult.SHORT_TIMEOUT_MS)
-                                        .exceptionally(failure -> Way.UNKNOWN))
-                        .get(0),
-                trace -> trace.index() == 0
-                        || trace.steps().stream()
-                                        .filter(step -> step.kind().equals("has"))
-                                        .count()
-                                >= followers);
+        return shell.cancellation()
+                .pollUntil(
+                        FOLLOWER_ACK_WAIT_MS,
+                        POLL_INTERVAL_MS,
+                        () -> NodePollResult.queryNodes(
+                                        shell.connection(),
+                                        List.of(nodeId),
+                                        (client, id) -> Ways.of(client, id, traceId, NodePollResult.SHORT_TIMEOUT_MS)
+                                                .exceptionally(failure -> Way.UNKNOWN))
+                                .get(0),
+                        trace -> trace.index() == 0
+                                || trace.steps().stream()
+                                                .filter(step -> step.kind().equals("has"))
+                                                .count()
+                                        >= followers);
     }
 
     private void printResult(byte[] key, ShardMap map, Result result, Way trace, List<TraceRenderer.Span> spans) {
         String group = shell.connection().groupName(result.groupId());
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             String outcome = trace.index() != 0
                     ? "entry " + trace.index() + " of term " + trace.term()
                     : result.value() == null ? "nothing" : KeyTextCodec.formatForMessage(result.value());
             String leader = (result.relaxed() == null ? "leader " : "") + result.node();
             printTrace(key, List.of("shard " + result.shardId(), group, leader, outcome), map, spans);
             if (result.attempts() > 1) {
-                shell.printInfo("The request was sent " + result.attempts() + " times; '" + TraceRenderer.NETWORK_LABEL
-                        + "' includes the time of all attempts.");
+                shell.output()
+                        .printInfo("The request was sent " + result.attempts() + " times; '"
+                                + TraceRenderer.NETWORK_LABEL + "' includes the time of all attempts.");
             }
             ConsistencyLevels.printReadFreshness(shell, result);
             return;
         }
-        try (RowWriter rows = shell.openRowWriter(
-                "explain",
-                Column.ofInteger("shard"),
-                Column.ofText("group"),
-                Column.ofInteger("index"),
-                Column.ofInteger("term"),
-                Column.ofText("step"),
-                Column.ofText("node"),
-                Column.ofDurationMs("took_ms", "TOOK"),
-                Column.ofDurationMs("later_ms", "LATER"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "explain",
+                        Column.ofInteger("shard"),
+                        Column.ofText("group"),
+                        Column.ofInteger("index"),
+                        Column.ofInteger("term"),
+                        Column.ofText("step"),
+                        Column.ofText("node"),
+                        Column.ofDurationMs("took_ms", "TOOK"),
+                        Column.ofDurationMs("later_ms", "LATER"))) {
             for (TraceRenderer.Span span : spans) {
                 rows.writeRow(
                         result.shardId(),
@@ -280,7 +283,7 @@ public final class ExplainCommand {
         if (trace.index() == 0) {
             return error;
         }
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             int nodeId = group.nodeIds().get(newest);
             String entry = "entry " + trace.index() + " of term " + trace.term();
             List<TraceRenderer.Span> spans = TraceRenderer.toSpans(trace, nodeId, -1);

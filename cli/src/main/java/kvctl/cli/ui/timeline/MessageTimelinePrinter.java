@@ -77,7 +77,7 @@ final class MessageTimelinePrinter {
         if (count != null) {
             seekToLastMessages(count);
         }
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             SequenceDiagramRenderer renderer =
                     new SequenceDiagramRenderer(shell.console(), filter.nodes(), hasServices);
             streamMessages(message -> printLines(renderer.render(message)), mark -> printLines(renderer.render(mark)));
@@ -102,16 +102,17 @@ final class MessageTimelinePrinter {
     }
 
     private void writeRows() {
-        try (RowWriter rows = shell.openRowWriter(
-                "messages",
-                Column.ofText("time"),
-                Column.ofInteger("number"),
-                Column.ofText("from"),
-                Column.ofText("to"),
-                Column.ofText("type"),
-                Column.ofText("fate"),
-                Column.ofInteger("delay_us"),
-                Column.ofText("body"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "messages",
+                        Column.ofText("time"),
+                        Column.ofInteger("number"),
+                        Column.ofText("from"),
+                        Column.ofText("to"),
+                        Column.ofText("type"),
+                        Column.ofText("fate"),
+                        Column.ofInteger("delay_us"),
+                        Column.ofText("body"))) {
             streamMessages(
                     message -> rows.writeRow(
                             Instant.EPOCH.plus(message.loggedUs(), ChronoUnit.MICROS),
@@ -139,15 +140,15 @@ final class MessageTimelinePrinter {
                 emitTimelineMarkersUpTo(pendingMarkers, message.loggedUs() - 1, marks);
                 messages.accept(message);
                 hasMatches = true;
-                return !shell.isCancelled();
+                return !shell.cancellation().isCancelled();
             });
             emitTimelineMarkersUpTo(pendingMarkers, settledUs, marks);
             shell.console().flush();
-            if (!follow && !shell.isCancelled()) {
+            if (!follow && !shell.cancellation().isCancelled()) {
                 // If the command was cancelled, do not leave the loop here: the sleep call below aborts the command.
                 break;
             }
-            shell.sleep(POLL_INTERVAL_MS);
+            shell.cancellation().sleep(POLL_INTERVAL_MS);
         }
         if (!hasMatches) {
             reportNoMatches();
@@ -164,11 +165,12 @@ final class MessageTimelinePrinter {
     private void reportNoMatches() {
         MessageLogEntry first = files.firstMessage();
         MessageLogEntry last = files.lastMessage();
-        shell.printInfo(
-                first == null || last == null
-                        ? "No message has been logged yet."
-                        : "No message matches. The log goes from "
-                                + TimeOfDay.format(first.loggedUs() / 1000) + " to "
-                                + TimeOfDay.format(last.loggedUs() / 1000) + ".");
+        shell.output()
+                .printInfo(
+                        first == null || last == null
+                                ? "No message has been logged yet."
+                                : "No message matches. The log goes from "
+                                        + TimeOfDay.format(first.loggedUs() / 1000) + " to "
+                                        + TimeOfDay.format(last.loggedUs() / 1000) + ".");
     }
 }

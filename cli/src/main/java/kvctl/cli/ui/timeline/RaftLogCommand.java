@@ -104,7 +104,7 @@ public final class RaftLogCommand implements Callable<Integer> {
         List<String> selectedNodes = node == null
                 ? resolver.nodeNames()
                 : new NodeSelector(resolver, RandomGenerator.getDefault()).select(List.of(node));
-        boolean isTableOutput = shell.isTableOutput();
+        boolean isTableOutput = shell.output().isTableOutput();
         if (follow && !(isTableOutput && shell.console().isStdoutTty())) {
             throw UserException.usage("'log --follow' works on a terminal only.", "kvctl log");
         }
@@ -132,7 +132,7 @@ public final class RaftLogCommand implements Callable<Integer> {
             shell.console().print(text.toString());
             shell.console().flush();
             if (follow) {
-                shell.sleep(REFRESH_INTERVAL_MS);
+                shell.cancellation().sleep(REFRESH_INTERVAL_MS);
             }
         } while (follow);
     }
@@ -172,7 +172,7 @@ public final class RaftLogCommand implements Callable<Integer> {
         if (contents) {
             columns.add(Column.ofText("contents"));
         }
-        try (RowWriter rows = shell.openRowWriter("log", columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.output().openRowWriter("log", columns.toArray(Column[]::new))) {
             for (ShardMap.Group group : groups) {
                 ReplicaLogComparison logs = collectGroupLogs(group, pollResults);
                 pollResults.forEach((logNode, pollResult) -> {

@@ -111,7 +111,8 @@ public final class TimelineCommand implements Callable<Integer> {
         }
         messages.validate(follow);
         if (messages.showMessages) {
-            boolean useDefaultCount = count == null && sinceMs == null && shell.isTableOutput();
+            boolean useDefaultCount =
+                    count == null && sinceMs == null && shell.output().isTableOutput();
             MessageTimelinePrinter timeline = new MessageTimelinePrinter(shell, messages, sinceMs, follow);
             if (name != null && !name.equals(Program.GROUP)) {
                 throw UserException.usage(
@@ -127,7 +128,7 @@ public final class TimelineCommand implements Callable<Integer> {
         fromMs = sinceMs == null ? 0 : System.currentTimeMillis() - sinceMs;
         ShardMap map = shell.connection().fetchShardMap();
         List<ShardMap.Group> groups = NodeSelector.resolveGroups(map, name);
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             TimelineRenderer renderer = new TimelineRenderer(shell.console(), map, groups);
             streamEvents(
                     () -> renderer.merge(fetchNewEvents(map, groups)),
@@ -141,15 +142,16 @@ public final class TimelineCommand implements Callable<Integer> {
     }
 
     private void writeRows(ShardMap map, List<ShardMap.Group> groups) {
-        try (RowWriter rows = shell.openRowWriter(
-                "timeline",
-                Column.ofText("time"),
-                Column.ofText("node"),
-                Column.ofText("group"),
-                Column.ofText("event"),
-                Column.ofInteger("term"),
-                Column.ofText("peer"),
-                Column.ofText("text"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "timeline",
+                        Column.ofText("time"),
+                        Column.ofText("node"),
+                        Column.ofText("group"),
+                        Column.ofText("event"),
+                        Column.ofInteger("term"),
+                        Column.ofText("peer"),
+                        Column.ofText("text"))) {
             streamEvents(() -> fetchNewEvents(map, groups), Integer.MAX_VALUE, newEvents -> {
                 for (NodeEvent each : newEvents) {
                     NodeSight.Event event = each.event();
@@ -179,7 +181,7 @@ public final class TimelineCommand implements Callable<Integer> {
         out.accept(past.subList(past.size() - last, past.size()));
         shell.console().flush();
         while (follow) {
-            shell.sleep(POLL_INTERVAL_MS);
+            shell.cancellation().sleep(POLL_INTERVAL_MS);
             out.accept(newEvents.get());
             shell.console().flush();
         }
@@ -242,7 +244,7 @@ public final class TimelineCommand implements Callable<Integer> {
                         ? ""
                         : pollResult.isTimedOut() ? " is not responding." : " is down, and its events are lost.";
         if (!problem.equals(reportedProblems.put(node.nodeId(), problem)) && !problem.isEmpty()) {
-            shell.printInfo(node.name() + problem);
+            shell.output().printInfo(node.name() + problem);
         }
     }
 }

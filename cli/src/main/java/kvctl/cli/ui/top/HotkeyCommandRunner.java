@@ -7,6 +7,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.shell.CancelledException;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
@@ -90,7 +91,7 @@ final class HotkeyCommandRunner implements AutoCloseable {
                 discarded, discarded, parentShell.console().env());
         try (Shell shell = new Shell(console, settings)) {
             runningShell = shell;
-            shell.reserveStdinForCommands();
+            shell.session().reserveStdinForCommands();
             int code = commands.withShell(shell).run(args);
             UserException error = shell.errorReporter().takeLastError();
             String reason = error == null ? "exit code " + code : error.getMessage();
@@ -111,16 +112,16 @@ final class HotkeyCommandRunner implements AutoCloseable {
             if (!executor.awaitTermination(QUIET_WAIT_MS, TimeUnit.MILLISECONDS)) {
                 recentCommands().stream()
                         .filter(status -> !status.isDone())
-                        .forEach(status -> parentShell.printInfo(status.command() + " ..."));
+                        .forEach(status -> parentShell.output().printInfo(status.command() + " ..."));
             }
             while (!executor.isTerminated()) {
-                parentShell.sleep(QUIET_WAIT_MS / 10);
+                parentShell.cancellation().sleep(QUIET_WAIT_MS / 10);
             }
-        } catch (InterruptedException | Shell.CancelledException e) {
+        } catch (InterruptedException | CancelledException e) {
             executor.shutdownNow();
             Shell inner = runningShell;
             if (inner != null) {
-                inner.cancel();
+                inner.cancellation().cancel();
             }
         }
     }

@@ -89,7 +89,7 @@ public final class TopCommand implements Callable<Integer> {
                         shell, commands, settings, cliPrefixForCluster(console.env(), target))) {
             cluster.setListener(snapshot -> latest = new ReceivedSnapshot(snapshot, System.nanoTime()));
             while (latest == null) {
-                shell.sleep(REDRAW_INTERVAL_MS / 10);
+                shell.cancellation().sleep(REDRAW_INTERVAL_MS / 10);
             }
             selectedNodeId = latest.snapshot().map().nodes().get(0).nodeId();
             isInterrupted = false;
@@ -102,7 +102,7 @@ public final class TopCommand implements Callable<Integer> {
         }
         if (isInterrupted) {
             // Ctrl-C also cancels an enclosing script or \watch, but only after the submitted commands have finished.
-            shell.cancel();
+            shell.cancellation().cancel();
         }
         return 0;
     }
@@ -133,7 +133,7 @@ public final class TopCommand implements Callable<Integer> {
 
     private void runDisplayLoop(FullScreenTerminal screen, HotkeyCommandRunner runner) throws IOException {
         WriteRateTracker rates = new WriteRateTracker();
-        while (!shell.isCancelled()) {
+        while (!shell.cancellation().isCancelled()) {
             ReceivedSnapshot last = latest;
             ClusterSnapshot snapshot = last.snapshot();
             rates.recordSnapshot(snapshot);

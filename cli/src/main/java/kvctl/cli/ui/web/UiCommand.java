@@ -8,6 +8,7 @@ import java.util.regex.Pattern;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CancelledException;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
@@ -119,15 +120,16 @@ public final class UiCommand implements Callable<Integer> {
         }
         try {
             printUrls(webUi.fullAccessServer().url(), shareAddress == null ? null : webUi.shareReadOnly(shareAddress));
-            if (!shell.isRepl()) {
+            if (!shell.session().isRepl()) {
                 if (shell.console().isStdoutTty()) {
-                    shell.printInfo("Open " + (shareAddress == null ? "this" : "the first")
-                            + " address in a browser. Ctrl-C stops the server.");
+                    shell.output()
+                            .printInfo("Open " + (shareAddress == null ? "this" : "the first")
+                                    + " address in a browser. Ctrl-C stops the server.");
                 }
                 return awaitCancellation();
             }
         } finally {
-            if (!shell.isRepl()) {
+            if (!shell.session().isRepl()) {
                 closeWebUi();
             }
         }
@@ -148,7 +150,7 @@ public final class UiCommand implements Callable<Integer> {
             try (WebUi ui = new WebUi(commands, settings, lecture.environment(), "kvctl", port, lecture::readLessons)) {
                 printUrls(ui.fullAccessServer().url(), shareAddress == null ? null : ui.shareReadOnly(shareAddress));
                 if (shell.console().isStdoutTty()) {
-                    shell.printInfo("Open the address in a browser. Ctrl-C ends the lecture.");
+                    shell.output().printInfo("Open the address in a browser. Ctrl-C ends the lecture.");
                 }
                 stop.awaitStop(Time.FOREVER_MS);
                 return stop.exitCode();
@@ -165,7 +167,7 @@ public final class UiCommand implements Callable<Integer> {
         try (WebUiServer server = WebUiServer.startForSimulation(address)) {
             printUrls(server.url(), null);
             if (shell.console().isStdoutTty()) {
-                shell.printInfo("Open this address in a browser. Ctrl-C stops the server.");
+                shell.output().printInfo("Open this address in a browser. Ctrl-C stops the server.");
             }
             return awaitCancellation();
         } catch (IOException e) {
@@ -177,9 +179,9 @@ public final class UiCommand implements Callable<Integer> {
     /** Waits for Ctrl-C, which is the normal way to stop the server and is therefore not reported as an error. */
     private int awaitCancellation() {
         try {
-            shell.sleep(Long.MAX_VALUE);
+            shell.cancellation().sleep(Long.MAX_VALUE);
             return 0;
-        } catch (Shell.CancelledException e) {
+        } catch (CancelledException e) {
             return ExitCode.INTERRUPTED.code();
         }
     }
@@ -214,11 +216,12 @@ public final class UiCommand implements Callable<Integer> {
                                         : ""));
             }
         } else if (spectatorUrl == null) {
-            try (RowWriter rows = shell.openSingleRowWriter("ui", Column.ofText("address"))) {
+            try (RowWriter rows = shell.output().openSingleRowWriter("ui", Column.ofText("address"))) {
                 rows.writeRow(url);
             }
         } else {
-            try (RowWriter rows = shell.openSingleRowWriter("ui", Column.ofText("address"), Column.ofText("shared"))) {
+            try (RowWriter rows =
+                    shell.output().openSingleRowWriter("ui", Column.ofText("address"), Column.ofText("shared"))) {
                 rows.writeRow(url, spectatorUrl);
             }
         }

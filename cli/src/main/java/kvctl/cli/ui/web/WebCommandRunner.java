@@ -49,7 +49,7 @@ final class WebCommandRunner {
 
     private Shell openShell(OutputStream out, OutputStream err) {
         Shell shell = new Shell(Console.withCapturedOutput(out, err, env), settings);
-        shell.reserveStdinForCommands();
+        shell.session().reserveStdinForCommands();
         return shell;
     }
 

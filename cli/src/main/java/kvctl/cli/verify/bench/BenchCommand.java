@@ -143,7 +143,7 @@ public final class BenchCommand implements Callable<Integer> {
             throws InterruptedException {
         if (plan.workload().ycsb() != null) {
             if (shell.console().isStderrTty()) {
-                shell.printInfo("Storing " + plan.dataset().keys() + " keys first.");
+                shell.output().printInfo("Storing " + plan.dataset().keys() + " keys first.");
             }
             LoadGenerator load = LoadGenerator.start(plan.toPreloadPlan(), keys, connections, shell.clock(), null);
             runLoad(load, 0, stop, true);
@@ -207,8 +207,9 @@ public final class BenchCommand implements Callable<Integer> {
         while (waitMs > 0 && !stop.isStopRequested() && !load.awaitCompletion(waitMs)) {
             long nowNs = shell.clock().nowNs();
             if (load.isFill() && load.statistics().outageMs(nowNs) >= MAX_FILL_OUTAGE_MS) {
-                shell.printInfo(
-                        "Stopping, because no write has succeeded for " + Durations.format(MAX_FILL_OUTAGE_MS) + ".");
+                shell.output()
+                        .printInfo("Stopping, because no write has succeeded for "
+                                + Durations.format(MAX_FILL_OUTAGE_MS) + ".");
                 drainMs = 0; // Waiting for the requests in flight would take another request timeout.
                 break;
             }
@@ -235,27 +236,28 @@ public final class BenchCommand implements Callable<Integer> {
         long count =
                 current.all().count() - (previous == null ? 0 : previous.all().count());
         long sinceNs = current.durationNs() - (previous == null ? 0 : previous.durationNs());
-        shell.printInfo(String.format(
-                java.util.Locale.ROOT,
-                "%4d s  %8d ops/s  errors %d  unknown %d  longest gap %s",
-                second,
-                Math.round(count * 1e9 / Math.max(1, sinceNs)),
-                current.errors(),
-                current.unknown(),
-                Durations.format(current.longestGapMs())));
+        shell.output()
+                .printInfo(String.format(
+                        java.util.Locale.ROOT,
+                        "%4d s  %8d ops/s  errors %d  unknown %d  longest gap %s",
+                        second,
+                        Math.round(count * 1e9 / Math.max(1, sinceNs)),
+                        current.errors(),
+                        current.unknown(),
+                        Durations.format(current.longestGapMs())));
     }
 
     private void printFailures(String prefix, BenchStatistics statistics) {
         String failures = statistics.summarizeFailures();
         if (failures != null) {
-            shell.printInfo(prefix + failures);
+            shell.output().printInfo(prefix + failures);
         }
     }
 
     private int reportFailuresAndGetExitCode(
             BenchPlan plan, BenchStatistics statistics, BenchResult result, StopRequest stop) {
         if (result.unsent() > 0 && !stop.isStopRequested()) {
-            shell.printInfo(result.unsent() + " requests were never sent: the cluster is slower than --rate.");
+            shell.output().printInfo(result.unsent() + " requests were never sent: the cluster is slower than --rate.");
         }
         boolean failed = plan.fill()
                 ? result.errors() + result.unknown() > 0
@@ -267,8 +269,9 @@ public final class BenchCommand implements Callable<Integer> {
             printFailures("failed: ", statistics);
         }
         if (plan.fill() && result.all().count() < plan.requests()) {
-            shell.printInfo("At least " + result.all().count() + " of " + plan.requests()
-                    + " keys were written; run the command again to write all of them.");
+            shell.output()
+                    .printInfo("At least " + result.all().count() + " of " + plan.requests()
+                            + " keys were written; run the command again to write all of them.");
         }
         if (isFatal) {
             throw statistics.lastFailure();

@@ -78,7 +78,7 @@ final class BenchCompareCommand implements Callable<Integer> {
         List<String> settings = names.stream()
                 .filter(name -> isSettingField(name, results) && differsBetweenRuns(name, results))
                 .toList();
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             printTable("figure", metrics, results);
             shell.console().println("");
             if (settings.isEmpty()) {
@@ -128,7 +128,7 @@ final class BenchCompareCommand implements Callable<Integer> {
                 columns.add(Column.ofInteger("ratio"));
             }
         }
-        try (RowWriter rows = shell.openRowWriter(OUTPUT_KIND, columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.output().openRowWriter(OUTPUT_KIND, columns.toArray(Column[]::new))) {
             for (String name : names) {
                 rows.writeRow(buildRow(List.of(name), results, showRatios));
             }
@@ -158,7 +158,7 @@ final class BenchCompareCommand implements Callable<Integer> {
                 files.add(null);
             }
         }
-        try (RowWriter rows = shell.openRowWriter(OUTPUT_KIND, columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.output().openRowWriter(OUTPUT_KIND, columns.toArray(Column[]::new))) {
             rows.writeRow(files.toArray());
             metrics.forEach(name -> rows.writeRow(buildRow(List.of("figure", name), results, true)));
             settings.forEach(name -> rows.writeRow(buildRow(List.of("setting", name), results, true)));

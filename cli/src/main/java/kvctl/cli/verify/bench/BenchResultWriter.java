@@ -54,7 +54,7 @@ final class BenchResultWriter {
      * @param node the status of any one node, or null if no node responded
      */
     void write(BenchPlan plan, BenchResult result, ShardMap map, @Nullable NodeStatus node) {
-        if (shell.isTableOutput()) {
+        if (shell.output().isTableOutput()) {
             printLatencyTable(result);
             shell.console().println("");
             addSummaryColumns(plan, result);
@@ -70,7 +70,7 @@ final class BenchResultWriter {
                     Column.ofText("version"),
                     BenchResultWriter.class.getPackage().getImplementationVersion());
         }
-        try (RowWriter rows = shell.openSingleRowWriter(OUTPUT_KIND, columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.output().openSingleRowWriter(OUTPUT_KIND, columns.toArray(Column[]::new))) {
             rows.writeRow(cells.toArray());
         }
     }
@@ -109,16 +109,17 @@ final class BenchResultWriter {
     }
 
     private void printLatencyTable(BenchResult result) {
-        try (RowWriter rows = shell.openRowWriter(
-                OUTPUT_KIND,
-                Column.ofText("op"),
-                Column.ofInteger("ops"),
-                Column.ofInteger("ops_per_s").withHeading("OPS/S"),
-                Column.ofInteger("p50_us"),
-                Column.ofInteger("p90_us"),
-                Column.ofInteger("p99_us"),
-                Column.ofInteger("p999_us").withHeading("P99.9 US"),
-                Column.ofInteger("max_us"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        OUTPUT_KIND,
+                        Column.ofText("op"),
+                        Column.ofInteger("ops"),
+                        Column.ofInteger("ops_per_s").withHeading("OPS/S"),
+                        Column.ofInteger("p50_us"),
+                        Column.ofInteger("p90_us"),
+                        Column.ofInteger("p99_us"),
+                        Column.ofInteger("p999_us").withHeading("P99.9 US"),
+                        Column.ofInteger("max_us"))) {
             result.ops().forEach((op, latency) -> printLatencyRow(rows, op.label() + "s", result, latency));
             printLatencyRow(rows, "all", result, result.all());
         }

@@ -149,7 +149,8 @@ public final class CheckCommand implements Callable<Integer> {
         long fromNs = System.nanoTime();
         TxnCheck.Finding txnFinding = historyFiles.txnHistory() == null
                 ? null
-                : shell.callCancellably(() -> TxnHistoryChecker.check(historyFiles.txnHistory(), MinimumLoad.ANY));
+                : shell.cancellation()
+                        .callCancellably(() -> TxnHistoryChecker.check(historyFiles.txnHistory(), MinimumLoad.ANY));
         Verdict verdict = txnFinding == null ? checkFileHistory(history, reads) : txnFinding.verdict();
         printVerdict(verdict, txnFinding, history, null, 0, (System.nanoTime() - fromNs) / 1_000_000);
         return exitCodeFor(verdict, writeHtmlReport(report, verdict, history, null, historyFiles.reportTitle()));
@@ -157,7 +158,7 @@ public final class CheckCommand implements Callable<Integer> {
 
     private Verdict checkFileHistory(History history, @Nullable Reads reads) throws IOException {
         boolean isInitialValueKnown = initial != null;
-        return shell.callCancellably(() -> {
+        return shell.cancellation().callCancellably(() -> {
             Verdict verdict = HistoryChecker.check(history, MinimumLoad.ANY, reads);
             return isInitialValueKnown ? verdict : HistoryChecker.adjustVerdictForUnknownInitialValue(history, verdict);
         });
@@ -191,7 +192,7 @@ public final class CheckCommand implements Callable<Integer> {
         if (schedule != null) {
             cluster.requireFaultPermission();
             NemesisOptions.requireEffectiveLinks(schedule, cluster);
-            shell.printInfo(NemesisOptions.formatSchedule(schedule, settings.seed()));
+            shell.output().printInfo(NemesisOptions.formatSchedule(schedule, settings.seed()));
             schedule = repeatSchedule ? schedule.repeatedEvery(forMs) : schedule;
         }
         // Transactions are always checked against the strongest consistency levels, whatever the topology's defaults
@@ -199,7 +200,12 @@ public final class CheckCommand implements Callable<Integer> {
         Reads reads = options.txn && settings.reads() == null ? Reads.LINEARIZABLE : settings.reads();
         Ack ack = options.txn ? Ack.QUORUM : settings.ack();
         return new ConsistencyCheckRun(
-                cluster, load, options.txn, client -> client.with(reads).with(ack), schedule, shell::printInfo);
+                cluster,
+                load,
+                options.txn,
+                client -> client.with(reads).with(ack),
+                schedule,
+                shell.output()::printInfo);
     }
 
     /**
@@ -277,7 +283,7 @@ public final class CheckCommand implements Callable<Integer> {
                 : txnFinding.verdict();
         ExternalProgramDiagnostic raftViolation = settings.firstRaftViolation();
         if (settings.findings() != null) {
-            recording.coverage().summary().forEach(shell::printInfo);
+            recording.coverage().summary().forEach(shell.output()::printInfo);
             verdict = settings.findings()
                     .mergeDiagnosticsIntoVerdict(recording.coverage().applyTo(verdict), raftViolation);
         }
@@ -289,11 +295,12 @@ public final class CheckCommand implements Callable<Integer> {
                 settings.seed(),
                 (System.nanoTime() - fromNs) / 1_000_000);
         if (txnFinding != null && verdict.kind() == Verdict.Kind.UNKNOWN && recording.lastFailure() != null) {
-            shell.printInfo("The last request that failed: " + recording.lastFailure());
+            shell.output().printInfo("The last request that failed: " + recording.lastFailure());
         }
         if (settings.findings() == null) {
-            shell.printInfo("The workload's keys stay in the cluster: kvctl keys "
-                    + CliText.quoteForHint(settings.keyPrefix()));
+            shell.output()
+                    .printInfo("The workload's keys stay in the cluster: kvctl keys "
+                            + CliText.quoteForHint(settings.keyPrefix()));
         } else {
             settings.findings().printDiagnostics(verdict, raftViolation, recording);
         }
@@ -303,7 +310,9 @@ public final class CheckCommand implements Callable<Integer> {
                 recording.history(),
                 recording.timeline(),
                 "check, seed " + settings.seed());
-        if (verdict.kind() == Verdict.Kind.VIOLATED && settings.findings() == null && !shell.isConfinedToCluster()) {
+        if (verdict.kind() == Verdict.Kind.VIOLATED
+                && settings.findings() == null
+                && !shell.session().isConfinedToCluster()) {
             // External programs get no reproduction script, because it could not replay their leader elections.
             writeReproScript(
                     txnFinding == null
@@ -341,8 +350,8 @@ public final class CheckCommand implements Callable<Integer> {
     private void writeReproScript(Verdict verdict, ConsistencyCheckRun.Recording recording, RunSettings settings) {
         Path script = ReproScript.defaultPath(settings.report(), settings.seed());
         // With --keep-going, the reproduction script continues even if one of its faults cannot be injected again.
-        String command =
-                shell.suggestedCommandPrefix() + " -f " + CliText.quoteForHint(script.toString()) + " --keep-going";
+        String command = shell.output().suggestedCommandPrefix() + " -f " + CliText.quoteForHint(script.toString())
+                + " --keep-going";
         ReproScript reproScript =
                 ReproScript.forViolation(verdict, recording.timeline(), settings.workloadArgs(), command);
         if (reproScript == null) {
@@ -350,11 +359,13 @@ public final class CheckCommand implements Callable<Integer> {
         }
         try {
             reproScript.write(script);
-            shell.printInfo("A script with %d of the %d faults repeats the violation: %s. To run it: %s"
-                    .formatted(reproScript.includedFaults(), reproScript.totalFaults(), script, command));
+            shell.output()
+                    .printInfo("A script with %d of the %d faults repeats the violation: %s. To run it: %s"
+                            .formatted(reproScript.includedFaults(), reproScript.totalFaults(), script, command));
         } catch (IOException e) {
-            shell.printInfo(
-                    "The script that repeats the violation could not be written to " + script + ": " + e.getMessage());
+            shell.output()
+                    .printInfo("The script that repeats the violation could not be written to " + script + ": "
+                            + e.getMessage());
         }
     }
 
@@ -395,20 +406,21 @@ public final class CheckCommand implements Callable<Integer> {
         ReportTimeRange span = ReportTimeRange.fromHistory(history, recording == null ? null : recording.timeline());
         String reason = verdict.reason() == null ? null : span.reformatTimestampSuffix(verdict.reason());
         // The verdict's explanation is too long to fit in a table column.
-        boolean reasonBelowTable = reason != null && shell.isTableOutput();
-        try (RowWriter rows = shell.openSingleRowWriter(
-                "check",
-                Column.ofText("verdict"),
-                Column.ofInteger("operations"),
-                Column.ofInteger("failed"),
-                Column.ofInteger("unknown"),
-                Column.ofInteger("keys"),
-                Column.ofInteger("faults"),
-                Column.ofInteger("moves").asOptional(),
-                Column.ofInteger("seed"),
-                Column.ofDurationMs("judged_ms", "JUDGED IN").asOptional(),
-                Column.ofText("key"),
-                Column.ofText("reason"))) {
+        boolean reasonBelowTable = reason != null && shell.output().isTableOutput();
+        try (RowWriter rows = shell.output()
+                .openSingleRowWriter(
+                        "check",
+                        Column.ofText("verdict"),
+                        Column.ofInteger("operations"),
+                        Column.ofInteger("failed"),
+                        Column.ofInteger("unknown"),
+                        Column.ofInteger("keys"),
+                        Column.ofInteger("faults"),
+                        Column.ofInteger("moves").asOptional(),
+                        Column.ofInteger("seed"),
+                        Column.ofDurationMs("judged_ms", "JUDGED IN").asOptional(),
+                        Column.ofText("key"),
+                        Column.ofText("reason"))) {
             rows.writeRow(
                     verdict.kind().name().toLowerCase(java.util.Locale.ROOT),
                     verdict.counts().operations(),
@@ -426,14 +438,15 @@ public final class CheckCommand implements Callable<Integer> {
                     verdict.key(),
                     reasonBelowTable ? null : reason);
         }
-        if (shell.isTableOutput()) {
-            shell.printInfo("Checked: " + describeGuarantee(verdict, txnFinding != null) + ".");
+        if (shell.output().isTableOutput()) {
+            shell.output().printInfo("Checked: " + describeGuarantee(verdict, txnFinding != null) + ".");
         }
         if (reasonBelowTable) {
             shell.console().println(Bytes.toPrintable(Bytes.fromText(reason), false));
         }
         List<?> evidence = txnFinding == null ? verdict.window() : txnFinding.seen();
-        evidence.forEach(operation -> shell.printInfo("  " + span.reformatTimestampSuffix(operation.toString())));
+        evidence.forEach(
+                operation -> shell.output().printInfo("  " + span.reformatTimestampSuffix(operation.toString())));
     }
 
     private static String describeGuarantee(Verdict verdict, boolean hasTransactions) {
@@ -499,7 +512,7 @@ public final class CheckCommand implements Callable<Integer> {
                     elapsedMs = Math.min(elapsedMs + POLL_INTERVAL_MS, forMs);
                     if (shell.console().isStderrTty()
                             && (elapsedMs % PROGRESS_INTERVAL_MS == 0 || elapsedMs == forMs)) {
-                        shell.printInfo(Durations.format(elapsedMs) + "  " + check.formatProgress());
+                        shell.output().printInfo(Durations.format(elapsedMs) + "  " + check.formatProgress());
                     }
                 }
                 ConsistencyCheckRun.Recording recording =
@@ -594,7 +607,7 @@ public final class CheckCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "No check was started in this REPL session or script.",
-                    shell.isRepl() ? "check start" : "kvctl check run");
+                    shell.session().isRepl() ? "check start" : "kvctl check run");
         }
         return backgroundRun;
     }

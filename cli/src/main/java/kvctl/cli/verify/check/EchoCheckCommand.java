@@ -48,8 +48,12 @@ final class EchoCheckCommand implements Callable<Integer> {
         for (; sent < MESSAGES_PER_NODE * map.nodes().size() && mismatch == null; sent++) {
             mismatch = verifyEcho(map.nodes().get(sent % map.nodes().size()), "Please echo " + sent);
         }
-        try (RowWriter rows = shell.openSingleRowWriter(
-                "check-echo", Column.ofText("verdict"), Column.ofInteger("messages"), Column.ofText("reason"))) {
+        try (RowWriter rows = shell.output()
+                .openSingleRowWriter(
+                        "check-echo",
+                        Column.ofText("verdict"),
+                        Column.ofInteger("messages"),
+                        Column.ofText("reason"))) {
             rows.writeRow(mismatch == null ? "ok" : "violated", sent, mismatch);
         }
         return (mismatch == null ? ExitCode.OK : ExitCode.VIOLATED).code();

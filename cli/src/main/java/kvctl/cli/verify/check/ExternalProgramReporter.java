@@ -56,8 +56,9 @@ final class ExternalProgramReporter {
         Topology topology = StoredTopology.read(dir);
         this.persistsData = topology.program().keepsData();
         ExternalProgramCommand.findFileModifiedSinceStart(dir, topology)
-                .ifPresent(file -> shell.printInfo(file + " has changed since the nodes were started; "
-                        + shell.suggestedCommandPrefix() + " restart all runs the new one."));
+                .ifPresent(file -> shell.output()
+                        .printInfo(file + " has changed since the nodes were started; "
+                                + shell.output().suggestedCommandPrefix() + " restart all runs the new one."));
     }
 
     /**
@@ -115,29 +116,32 @@ final class ExternalProgramReporter {
                         ExternalProgramDiagnostic.readOnePerKind(hostDir, startMs).stream())
                 .distinct()
                 .filter(diagnostic -> !diagnostic.formatWithTime().equals(verdict.reason()))
-                .forEach(diagnostic -> shell.printInfo(
-                        (diagnostic.atMs() < startMs ? "Before this check: " : "") + diagnostic.formatWithTime()));
+                .forEach(diagnostic -> shell.output()
+                        .printInfo((diagnostic.atMs() < startMs ? "Before this check: " : "")
+                                + diagnostic.formatWithTime()));
         ClusterTimeline timeline = recording.timeline();
         if (verdict.kind() == Verdict.Kind.OK) {
             if (recording.lastFailure() != null && recording.lastFailure().contains(HttpFormat.UNLISTED_STATUS_HINT)) {
-                shell.printInfo("Some writes have an unknown outcome: " + recording.lastFailure());
+                shell.output().printInfo("Some writes have an unknown outcome: " + recording.lastFailure());
             }
             String elections = timeline.elections().isEmpty()
                     ? ""
                     : " and " + Words.formatCount(timeline.elections().size(), "new leader");
-            shell.printInfo(
-                    "This run, with " + Words.formatCount(timeline.faults().size(), "fault") + elections
+            shell.output()
+                    .printInfo("This run, with "
+                            + Words.formatCount(timeline.faults().size(), "fault") + elections
                             + ", found no bug. A rare one takes minutes to appear: try --for 5m --nemesis"
                             + " isolate --every 3s.");
         } else if (verdict.kind() == Verdict.Kind.UNKNOWN
                 && recording.lastFailure() != null
                 && !recording.coverage().explains(verdict)) {
-            shell.printInfo("The last request that failed: " + recording.lastFailure());
+            shell.output().printInfo("The last request that failed: " + recording.lastFailure());
         } else if (verdict.kind() == Verdict.Kind.VIOLATED) {
             if (!persistsData
                     && timeline.faults().stream().anyMatch(fault -> fault.text().startsWith("kill"))) {
-                shell.printInfo("Nodes were killed, and the program's command has no {data}, so they lost the"
-                        + " state that they had in memory.");
+                shell.output()
+                        .printInfo("Nodes were killed, and the program's command has no {data}, so they lost the"
+                                + " state that they had in memory.");
             }
             printMessagesBeforeViolation(verdict, raftViolation);
         }
@@ -159,7 +163,7 @@ final class ExternalProgramReporter {
                 }
             }
         } catch (UncheckedIOException e) {
-            shell.printInfo("The messages before the violation can't be read: " + e.getMessage());
+            shell.output().printInfo("The messages before the violation can't be read: " + e.getMessage());
         }
     }
 
@@ -213,11 +217,12 @@ final class ExternalProgramReporter {
             return last.size() < MAX_MESSAGES_SHOWN;
         });
         if (!last.isEmpty()) {
-            shell.printInfo("The last messages of " + node + " until then:");
-            last.forEach(message ->
-                    shell.printInfo("  " + TextWidth.truncate(MessageFormatter.formatLine(message), MAX_LINE_WIDTH)));
-            shell.printInfo("More of them: " + shell.suggestedCommandPrefix() + " timeline --messages --until "
-                    + TimeOfDay.format(untilUs / 1000));
+            shell.output().printInfo("The last messages of " + node + " until then:");
+            last.forEach(message -> shell.output()
+                    .printInfo("  " + TextWidth.truncate(MessageFormatter.formatLine(message), MAX_LINE_WIDTH)));
+            shell.output()
+                    .printInfo("More of them: " + shell.output().suggestedCommandPrefix()
+                            + " timeline --messages --until " + TimeOfDay.format(untilUs / 1000));
         }
     }
 

@@ -94,7 +94,7 @@ final class HistoryFileLoader {
             }
             HistoryFormat.Reading reading = HistoryFormat.readAll(opened);
             if (reading.remark() != null) {
-                shell.printInfo(reading.remark());
+                shell.output().printInfo(reading.remark());
             }
             return reading.history();
         } catch (HistoryFormatException e) {
@@ -110,7 +110,7 @@ final class HistoryFileLoader {
     }
 
     private InputStream open(Path file) {
-        if (isStdin(file) && shell.isStdinReservedForCommands()) {
+        if (isStdin(file) && shell.session().isStdinReservedForCommands()) {
             throw UserException.usage(
                     "The commands are read from standard input, so the history can't be read from it too.",
                     "check FILE");

@@ -127,7 +127,7 @@ final class HttpResponseProbe {
 
     /** Repeats a request until its outcome is conclusive or the time is up, and returns the last outcome. */
     private Attempt retry(long waitMs, Supplier<CompletableFuture<Result>> request, Predicate<Attempt> isConclusive) {
-        return shell.pollUntil(waitMs, RETRY_INTERVAL_MS, () -> send(request), isConclusive);
+        return shell.cancellation().pollUntil(waitMs, RETRY_INTERVAL_MS, () -> send(request), isConclusive);
     }
 
     private Attempt send(Supplier<CompletableFuture<Result>> request) {
@@ -185,8 +185,9 @@ final class HttpResponseProbe {
             problems.add("A get of a missing key failed. " + missing.failure().getMessage());
             settings.add("missing_value: 'THAT RESPONSE'");
         } else if (missing.failure() != null) {
-            shell.printInfo("A get of a missing key fails instead of returning 404, so this check can't detect lost"
-                    + " keys. " + missing.failure().getMessage());
+            shell.output()
+                    .printInfo("A get of a missing key fails instead of returning 404, so this check can't detect lost"
+                            + " keys. " + missing.failure().getMessage());
         }
         if (!problems.isEmpty()) {
             throw UserException.usage(

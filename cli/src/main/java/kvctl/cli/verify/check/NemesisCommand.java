@@ -87,8 +87,8 @@ public final class NemesisCommand {
                 options.kinds, cluster, seed, options.durationMs(), /* estimatesLeader= */ false);
         cluster.requireFaultPermission();
         NemesisOptions.requireEffectiveLinks(schedule, cluster);
-        shell.printInfo(NemesisOptions.formatSchedule(schedule, seed));
-        return new Nemesis(schedule, cluster, shell::printInfo);
+        shell.output().printInfo(NemesisOptions.formatSchedule(schedule, seed));
+        return new Nemesis(schedule, cluster, shell.output()::printInfo);
     }
 
     private void stopNemesis(Nemesis nemesis) {
@@ -97,7 +97,7 @@ public final class NemesisCommand {
         } finally {
             cluster.close();
         }
-        shell.printInfo(nemesis.formatSummary());
+        shell.output().printInfo(nemesis.formatSummary());
     }
 
     /** Implements {@code nemesis run}, which injects faults for a fixed time or only prints the schedule. */
@@ -171,7 +171,7 @@ public final class NemesisCommand {
                 throw new UserException(
                         ExitCode.CONFLICT,
                         "No nemesis was started in this REPL session or script.",
-                        shell.isRepl() ? "nemesis start" : "kvctl nemesis run");
+                        shell.session().isRepl() ? "nemesis start" : "kvctl nemesis run");
             }
             Nemesis stopping = backgroundNemesis;
             backgroundNemesis = null;

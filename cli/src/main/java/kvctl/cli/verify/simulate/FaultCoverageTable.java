@@ -42,8 +42,12 @@ final class FaultCoverageTable {
 
     /** Writes one output row for each pair of an operation and a fault. */
     void writeRows(Shell shell) {
-        try (RowWriter rows = shell.openRowWriter(
-                "simulate-coverage", Column.ofText("operation"), Column.ofText("fault"), Column.ofInteger("seeds"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "simulate-coverage",
+                        Column.ofText("operation"),
+                        Column.ofText("fault"),
+                        Column.ofInteger("seeds"))) {
             for (Operation operation : Operation.values()) {
                 for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
                     rows.writeRow(operation.label(), fault.cliName(), coverage.countRunsWithOverlap(operation, fault));

@@ -225,7 +225,7 @@ public final class SimulateCommand implements Callable<Integer> {
         SeedResult outcome = ClusterSimulationRun.runWithTrace(options, rows);
         shell.console().print(outcome.trace());
         shell.console().flush();
-        shell.printInfo(outcome.formatVerdict());
+        shell.output().printInfo(outcome.formatVerdict());
         return outcome.violation() == null ? 0 : ExitCode.VIOLATED.code();
     }
 
@@ -240,21 +240,21 @@ public final class SimulateCommand implements Callable<Integer> {
                 SeedResult outcome = ClusterSimulationRun.run(options, result.coverage);
                 result.addSeedResult(outcome);
                 if (outcome.violation() != null) {
-                    shell.printInfo(outcome.formatReport());
+                    shell.output().printInfo(outcome.formatReport());
                     progress.keepLines();
                     if (shrink && result.shrunkFailure == null) {
                         long shrinkStartNs = System.nanoTime();
                         result.shrunkFailure = ScheduleShrinker.shrink(options, MAX_SHRINK_RUNS, stop::isStopRequested);
-                        shell.printInfo(result.shrunkFailure.report());
+                        shell.output().printInfo(result.shrunkFailure.report());
                         shrinkingNs = System.nanoTime() - shrinkStartNs;
                     }
                 }
                 if (shell.console().isStderrTty() && progress.tryStartInterval(PROGRESS_INTERVAL_MS)) {
-                    progress.update(shell.formatInfo(result.formatProgress(last - first + 1)));
+                    progress.update(shell.output().formatInfo(result.formatProgress(last - first + 1)));
                 }
             }
             if (shrink && result.failedCount() == 0) {
-                shell.printInfo("No seed failed, so there is nothing to shrink.");
+                shell.output().printInfo("No seed failed, so there is nothing to shrink.");
             }
             result.write(shell, (System.nanoTime() - startNs - shrinkingNs) / 1_000_000, coverage);
             return result.failedCount() > 0 ? ExitCode.VIOLATED.code() : stop.exitCode();

@@ -62,7 +62,7 @@ final class SimulationSummary {
      * @param showCoverage whether to show the coverage of each pair of an operation and a fault
      */
     void write(Shell shell, long realMs, boolean showCoverage) {
-        boolean table = shell.isTableOutput();
+        boolean table = shell.output().isTableOutput();
         FaultCoverageTable coverageTable = new FaultCoverageTable(coverage);
         if (shell.settings().outputFormat() == OutputFormat.JSON) {
             shell.console().println(toJson(realMs, coverageTable));
@@ -75,7 +75,8 @@ final class SimulationSummary {
                 shell.console().println(coverageTable.summary());
             }
         } else if (showCoverage) {
-            shell.printInfo("%d seeds, %d failed; %s".formatted(seedCount, failedCount, coverageTable.summary()));
+            shell.output()
+                    .printInfo("%d seeds, %d failed; %s".formatted(seedCount, failedCount, coverageTable.summary()));
             coverageTable.writeRows(shell);
         } else {
             writeSummaryRow(shell, realMs, true);
@@ -106,7 +107,7 @@ final class SimulationSummary {
             columns[baseColumns.length] = Column.ofInteger("pairs_covered");
             columns[baseColumns.length + 1] = Column.ofInteger("pairs");
         }
-        try (RowWriter result = shell.openSingleRowWriter("simulate", columns)) {
+        try (RowWriter result = shell.output().openSingleRowWriter("simulate", columns)) {
             result.writeRow(
                     seedCount,
                     failedCount,

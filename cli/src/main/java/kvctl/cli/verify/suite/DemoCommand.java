@@ -62,7 +62,8 @@ public final class DemoCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         if (name == null) {
-            try (RowWriter rows = shell.openRowWriter("demo-list", Column.ofText("name"), Column.ofText("what"))) {
+            try (RowWriter rows =
+                    shell.output().openRowWriter("demo-list", Column.ofText("name"), Column.ofText("what"))) {
                 ConsistencyDemos.all()
                         .forEach(demo -> rows.writeRow(
                                 demo.scenario().name(), demo.scenario().description()));

@@ -37,7 +37,7 @@ final class DemoReport implements CaseRunListener, AutoCloseable {
             columns.add(Column.ofText("steps"));
         }
         boolean asText = format == OutputFormat.AUTO && console.isStdoutTty();
-        this.rows = asText ? null : shell.openSingleRowWriter("demo", columns.toArray(Column[]::new));
+        this.rows = asText ? null : shell.output().openSingleRowWriter("demo", columns.toArray(Column[]::new));
     }
 
     @Override
@@ -81,7 +81,7 @@ final class DemoReport implements CaseRunListener, AutoCloseable {
         if (rows == null) {
             console.println(text);
         } else {
-            shell.printInfo(text);
+            shell.output().printInfo(text);
         }
     }
 

@@ -80,7 +80,8 @@ final class TestCaseRunner {
             safetyViolated |= outcome.failure() != null && outcome.failure().isSafetyViolation();
             listener.onCaseFinished(outcome);
             if (stop.isStopRequested()) {
-                shell.printInfo("Interrupted. Repairing the cluster first; press Ctrl-C again to leave it broken.");
+                shell.output()
+                        .printInfo("Interrupted. Repairing the cluster first; press Ctrl-C again to leave it broken.");
             }
         } finally {
             runTeardown(teardown::cleanUpAfterCase);

@@ -65,7 +65,7 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
             columns.addAll(List.of(jsonColumns));
         }
         boolean asText = format == OutputFormat.AUTO && console.isStdoutTty();
-        this.rows = asText ? null : shell.openRowWriter("verify", columns.toArray(Column[]::new));
+        this.rows = asText ? null : shell.output().openRowWriter("verify", columns.toArray(Column[]::new));
     }
 
     @Override
@@ -74,13 +74,13 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
             printLine("");
             printLine(console.colorize(Color.BOLD, scenario.fullName()) + "  " + scenario.description());
         } else {
-            shell.printInfo(scenario.fullName() + "  " + scenario.description());
+            shell.output().printInfo(scenario.fullName() + "  " + scenario.description());
         }
     }
 
     void onStep(String step) {
         if (rows != null) {
-            shell.printInfo(step);
+            shell.output().printInfo(step);
         } else if (!shell.settings().isQuiet()) {
             int timestampEnd = step.indexOf(" s  ") + 4;
             printLine(console.colorize(Color.DIM, step.substring(0, timestampEnd)) + step.substring(timestampEnd));
@@ -140,7 +140,7 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
         if (rows == null) {
             printLine(text);
         } else {
-            shell.printInfo(text);
+            shell.output().printInfo(text);
         }
     }
 
@@ -230,18 +230,20 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
             }
         }
         if (scenarios.stream().anyMatch(each -> !each.isRunnable())) {
-            shell.printInfo(
-                    "'simulated' cases run as tests of kvctl itself: mvn test -Dtest='NAME AFTER THE COLON' -Dsurefire.failIfNoSpecifiedTests=false");
+            shell.output()
+                    .printInfo(
+                            "'simulated' cases run as tests of kvctl itself: mvn test -Dtest='NAME AFTER THE COLON' -Dsurefire.failIfNoSpecifiedTests=false");
         }
     }
 
     static RowWriter openCaseListWriter(Shell shell) {
-        return shell.openRowWriter(
-                "verify-list",
-                Column.ofText("name"),
-                Column.ofText("suite"),
-                Column.ofText("needs"),
-                Column.ofText("what"));
+        return shell.output()
+                .openRowWriter(
+                        "verify-list",
+                        Column.ofText("name"),
+                        Column.ofText("suite"),
+                        Column.ofText("needs"),
+                        Column.ofText("what"));
     }
 
     /**

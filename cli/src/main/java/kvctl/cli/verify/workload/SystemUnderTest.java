@@ -118,7 +118,7 @@ public final class SystemUnderTest implements AutoCloseable {
                 settings.withFormat(OutputFormat.TSV));
         this.commands = commands.withShell(quietShell);
         // REPL mode makes this internal shell leave signal handling to the command that started the workload.
-        quietShell.enterReplMode();
+        quietShell.session().enterReplMode();
     }
 
     public ShardMap shardMap() {

@@ -365,10 +365,10 @@ final class ReplTest {
         try (Shell shell = new Shell(streams.console(), GlobalSettings.fromEnvironment(streams.env));
                 Terminal terminal =
                         new DumbTerminal(new ByteArrayInputStream("\\q\n".getBytes(StandardCharsets.UTF_8)), screen)) {
-            assertThat(shell.baseSettings().cluster()).isNull();
+            assertThat(shell.session().baseSettings().cluster()).isNull();
             assertThat(new Repl(shell, new CommandDispatcher(shell), terminal).runLoop())
                     .isZero();
-            assertThat(shell.baseSettings().cluster()).isEqualTo("lab");
+            assertThat(shell.session().baseSettings().cluster()).isEqualTo("lab");
             try (ReplClusterPoller poller = startPoller()) {
                 assertThat(completionsFor(poller, "cluster use ")).containsExactly("lab");
                 assertThat(completionsFor(poller, "cluster up ")).containsExactly("lab");

@@ -75,6 +75,7 @@ final class OutputFormattingTest {
 
     private String renderSparseRows(OutputFormat format) {
         try (RowWriter rows = newShell(format)
+                .output()
                 .openRowWriter(
                         "sample",
                         Column.ofText("node"),
@@ -98,6 +99,7 @@ final class OutputFormattingTest {
 
     private String renderWideTable() {
         try (RowWriter rows = newShell(OutputFormat.TABLE)
+                .output()
                 .openRowWriter(
                         "sample",
                         Column.ofText("node"),
@@ -124,7 +126,7 @@ final class OutputFormattingTest {
     @Test
     void csvEncodesTextThatStartsWithBase64Prefix() {
         Shell shell = newShell(OutputFormat.CSV);
-        try (RowWriter rows = shell.openRowWriter("sample", Column.ofKeyOrValue("value"))) {
+        try (RowWriter rows = shell.output().openRowWriter("sample", Column.ofKeyOrValue("value"))) {
             rows.writeRow((Object) Bytes.fromText("base64:YQ=="));
         }
         assertThat(streams.out()).isEqualTo("value\nbase64:YmFzZTY0OllRPT0=\n");
@@ -134,7 +136,7 @@ final class OutputFormattingTest {
     void tsvOnATerminalHasNoControlCharacters() {
         streams.simulateTerminal();
         Shell shell = newShell(OutputFormat.TSV);
-        try (RowWriter rows = shell.openRowWriter("sample", Column.ofKeyOrValue("value"))) {
+        try (RowWriter rows = shell.output().openRowWriter("sample", Column.ofKeyOrValue("value"))) {
             rows.writeRow((Object) Bytes.fromText("a\u001b[2J\u009b"));
         }
         assertThat(streams.out()).isEqualTo("value\na\\x1b[2J\\xc2\\x9b\n");
@@ -149,8 +151,10 @@ final class OutputFormattingTest {
     @Test
     void verticalTablesHaveOneLinePerCell() {
         Shell shell = newShell(OutputFormat.TABLE);
-        shell.setBaseSettings(
-                shell.baseSettings().withOutput(shell.baseSettings().output().withVerticalLayout(true)));
+        shell.session()
+                .setBaseSettings(shell.session()
+                        .baseSettings()
+                        .withOutput(shell.session().baseSettings().output().withVerticalLayout(true)));
         writeSampleRows(shell);
         assertThat(streams.out()).startsWith("-- 1 --\nKEY   a\nSIZE  2 KiB\n");
     }
@@ -158,7 +162,7 @@ final class OutputFormattingTest {
     @Test
     void wideCharactersKeepColumnsAligned() {
         Shell shell = newShell(OutputFormat.TABLE);
-        try (RowWriter rows = shell.openRowWriter("sample", Column.ofText("name"), Column.ofText("x"))) {
+        try (RowWriter rows = shell.output().openRowWriter("sample", Column.ofText("name"), Column.ofText("x"))) {
             rows.writeRow("東京", "1");
             rows.writeRow("e\u0301", "2");
         }
@@ -235,8 +239,12 @@ final class OutputFormattingTest {
     }
 
     private static void writeSampleRows(Shell shell) {
-        try (RowWriter rows = shell.openRowWriter(
-                "sample", Column.ofKeyOrValue("key"), Column.ofByteSize("size_bytes", "SIZE"), Column.ofText("note"))) {
+        try (RowWriter rows = shell.output()
+                .openRowWriter(
+                        "sample",
+                        Column.ofKeyOrValue("key"),
+                        Column.ofByteSize("size_bytes", "SIZE"),
+                        Column.ofText("note"))) {
             rows.writeRow(Bytes.fromText("a"), 2048, "x,\"y\"\t");
             rows.writeRow(BINARY, null, "");
             rows.writeTrailingField("more", true);

@@ -58,7 +58,7 @@ final class ClusterCommandTest {
                 Shell shell = new Shell(
                         kv.console(), GlobalSettings.fromEnvironment(kv.env).withCluster(own.address()))) {
             String missingFile = home.resolve("missing").toString();
-            shell.setConfinedToCluster(true);
+            shell.session().setConfinedToCluster(true);
 
             int code = new CommandDispatcher(shell)
                     .runNested("put", "a", "1", "-c", other.address(), "--token-file", missingFile);

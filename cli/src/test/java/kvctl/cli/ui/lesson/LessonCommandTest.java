@@ -45,7 +45,7 @@ final class LessonCommandTest {
     @Test
     void nestedCommandPreservesOuterCommandSettings() {
         try (Shell shell = new Shell(new TestConsole().console(), GlobalSettings.fromEnvironment(Map.of()))) {
-            shell.applySettings(shell.settings().withCluster("other"));
+            shell.session().applySettings(shell.settings().withCluster("other"));
             assertThat(new CommandDispatcher(shell).runNested("echo", "a")).isZero();
             assertThat(shell.settings().cluster()).isEqualTo("other");
         }

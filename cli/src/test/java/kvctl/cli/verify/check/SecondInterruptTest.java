@@ -45,7 +45,7 @@ final class SecondInterruptTest {
                 StopRequest stop = new StopRequest(shell)) {
             new Thread(() -> {
                         await().until(() -> command.getState() == Thread.State.TIMED_WAITING);
-                        shell.cancel();
+                        shell.cancellation().cancel();
                         command.interrupt();
                     })
                     .start();

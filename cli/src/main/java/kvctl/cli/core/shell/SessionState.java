@@ -1,0 +1,153 @@
+package kvctl.cli.core.shell;
+
+import kvctl.cli.core.output.Console;
+import kvctl.client.Result;
+import org.jspecify.annotations.Nullable;
+
+/** The settings of a {@link Shell}, and where its commands come from. Not thread-safe. */
+public final class SessionState {
+    private final Console console;
+    private GlobalSettings baseSettings;
+    private GlobalSettings settings;
+    private @Nullable ScriptPosition position;
+    private boolean isStdinReserved;
+    private boolean isRepl;
+    private boolean isConfinedToCluster;
+    private boolean isProcessCommandLine;
+    private boolean isApplyingTopology;
+    private @Nullable ResultWithLatency lastResult;
+    private @Nullable ReplListener replListener;
+    private @Nullable Long waitDeadlineMs;
+
+    /** The result and latency of a request, for the timing line that the REPL prints. */
+    public record ResultWithLatency(Result result, double latencyMs) {}
+
+    SessionState(Console console, GlobalSettings baseSettings) {
+        this.console = console;
+        this.baseSettings = baseSettings;
+        this.settings = baseSettings;
+        console.setColorMode(baseSettings.output().color());
+    }
+
+    GlobalSettings settings() {
+        return settings;
+    }
+
+    /** Returns the settings that apply unless a command line overrides them. */
+    public GlobalSettings baseSettings() {
+        return baseSettings;
+    }
+
+    /** Replaces the base settings for subsequent commands. */
+    public void setBaseSettings(GlobalSettings newBase) {
+        baseSettings = newBase;
+        settings = newBase;
+        console.setColorMode(newBase.output().color());
+    }
+
+    /** Applies a command's settings. Called after its arguments are parsed and before it runs. */
+    public void applySettings(GlobalSettings commandSettings) {
+        settings = commandSettings;
+        console.setColorMode(commandSettings.output().color());
+    }
+
+    /** Restores the base settings at the start of a command line, discarding the options of the previous line. */
+    public void resetSettings() {
+        settings = baseSettings;
+        console.setColorMode(baseSettings.output().color());
+    }
+
+    /** Returns the time on the {@link Shell#clock} at which the running command's {@code --max-wait} ends, or null. */
+    public @Nullable Long waitDeadlineMs() {
+        return waitDeadlineMs;
+    }
+
+    public void setWaitDeadlineMs(@Nullable Long deadlineMs) {
+        waitDeadlineMs = deadlineMs;
+    }
+
+    /** Returns whether standard input supplies the commands, in which case no command may read data from it. */
+    public boolean isStdinReservedForCommands() {
+        return isStdinReserved;
+    }
+
+    public void reserveStdinForCommands() {
+        isStdinReserved = true;
+    }
+
+    /**
+     * Returns whether the running command comes from an untrusted source, such as a lesson file. It then uses the
+     * cluster and the credentials of the base settings whatever its options say, and must not leave files behind.
+     */
+    public boolean isConfinedToCluster() {
+        return isConfinedToCluster;
+    }
+
+    public void setConfinedToCluster(boolean confined) {
+        isConfinedToCluster = confined;
+    }
+
+    /**
+     * Returns whether the running command is the command line of this process, and not a command from a script, the
+     * REPL, a lesson, the web UI or another command.
+     */
+    public boolean isProcessCommandLine() {
+        return isProcessCommandLine && console.ownsProcessStreams();
+    }
+
+    public void setProcessCommandLine(boolean value) {
+        isProcessCommandLine = value;
+    }
+
+    /** Returns whether the commands come from the REPL, so that the process keeps running after each one. */
+    public boolean isRepl() {
+        return isRepl;
+    }
+
+    public void enterReplMode() {
+        isRepl = true;
+        isStdinReserved = true;
+    }
+
+    public void leaveReplMode() {
+        isRepl = false;
+    }
+
+    /** Returns the listener for the lines entered in the REPL, or null if there is none. */
+    public @Nullable ReplListener replListener() {
+        return replListener;
+    }
+
+    public void setReplListener(@Nullable ReplListener listener) {
+        replListener = listener;
+    }
+
+    /** Returns the position of the running command in its script, or null outside a script. */
+    public @Nullable ScriptPosition scriptPosition() {
+        return position;
+    }
+
+    public void setScriptPosition(@Nullable ScriptPosition newPosition) {
+        position = newPosition;
+    }
+
+    /** Returns whether the command is a step of {@code cluster up --apply}, so that later steps may outdate its advice. */
+    public boolean isApplyingTopology() {
+        return isApplyingTopology;
+    }
+
+    public void setApplyingTopology(boolean isApplying) {
+        isApplyingTopology = isApplying;
+    }
+
+    /** Returns and clears the result of the last request, or returns null if there was none since the previous call. */
+    public @Nullable ResultWithLatency takeLastResult() {
+        ResultWithLatency taken = lastResult;
+        lastResult = null;
+        return taken;
+    }
+
+    public void recordRequestResult(Result result, double latencyMs) {
+        lastResult = new ResultWithLatency(result, latencyMs);
+    }
+}
