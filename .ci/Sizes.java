@@ -5,6 +5,9 @@ import com.sun.source.tree.ExpressionTree;
 import com.sun.source.tree.LineMap;
 import com.sun.source.tree.LiteralTree;
 import com.sun.source.tree.MethodTree;
+import com.sun.source.tree.ReturnTree;
+import com.sun.source.tree.StatementTree;
+import com.sun.source.tree.SwitchExpressionTree;
 import com.sun.source.tree.Tree;
 import com.sun.source.util.JavacTask;
 import com.sun.source.util.SourcePositions;
@@ -85,7 +88,7 @@ final class Sizes extends TreeScanner<Void, Void> {
 
     @Override
     public Void visitMethod(MethodTree method, Void unused) {
-        if (method.getBody() != null) {
+        if (method.getBody() != null && !isTable(method)) {
             long first = lines.getLineNumber(positions.getStartPosition(file, method.getBody()));
             long last = lines.getLineNumber(positions.getEndPosition(file, method.getBody()) - 1);
             checkLimit(method, "lines in a method", last - first + 1, MAX_METHOD_LINES);
@@ -96,6 +99,15 @@ final class Sizes extends TreeScanner<Void, Void> {
             checkLimit(method, "parameters", method.getParameters().size(), MAX_PARAMETERS);
         }
         return super.visitMethod(method, unused);
+    }
+
+    /** Returns whether a method is only a switch that maps each case to one expression. */
+    private static boolean isTable(MethodTree method) {
+        List<? extends StatementTree> statements = method.getBody().getStatements();
+        return statements.size() == 1
+                && statements.get(0) instanceof ReturnTree result
+                && result.getExpression() instanceof SwitchExpressionTree table
+                && table.getCases().stream().allMatch(row -> row.getBody() instanceof ExpressionTree);
     }
 
     @Override

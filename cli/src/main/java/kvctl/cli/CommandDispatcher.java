@@ -1,6 +1,5 @@
 package kvctl.cli;
 
-import java.lang.reflect.Constructor;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -8,8 +7,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
-import kvctl.cli.command.launch.LocalNodeProcessControl;
 import kvctl.cli.command.repl.Repl;
 import kvctl.cli.command.script.ScriptRunner;
 import kvctl.cli.core.options.DurationConverter;
@@ -20,12 +17,12 @@ import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandSynonyms;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.HelpGroup;
 import kvctl.cli.core.syntax.InterruptPolicy;
 import kvctl.cli.core.syntax.Tokenizer;
-import kvctl.cli.verify.workload.FaultLog;
-import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.net.JvmDnsCache;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -40,10 +37,8 @@ public final class CommandDispatcher implements CommandRunner {
     private static final String MAX_WAIT = "--max-wait";
 
     private final Shell shell;
+    private final CommandFactory factory;
     private final Map<String, CommandLine> cachedTrees = new HashMap<>();
-
-    /** The faults that nemesis (random fault injection) runs have injected since this dispatcher was created. */
-    private final FaultLog faultLog = new FaultLog();
 
     private @Nullable HelpSearch helpSearch;
 
@@ -54,6 +49,7 @@ public final class CommandDispatcher implements CommandRunner {
      */
     public CommandDispatcher(Shell shell) {
         this.shell = shell;
+        this.factory = new CommandFactory(shell, this);
     }
 
     @Override
@@ -198,11 +194,11 @@ public final class CommandDispatcher implements CommandRunner {
 
     @Override
     public @Nullable UserException findUnknownCommand(String... typed) {
-        CommandTable.CommandInfo row = CommandTable.lookup(typed);
+        CommandInfo row = CommandTable.lookup(typed);
         // Most lines of a long script are writes, which take less time than the parser would.
         if (row != null
-                && !row.name().equals("expect")
-                && CommandTable.subcommandsOf(row.name()).isEmpty()) {
+                && !row.fullName().equals("expect")
+                && CommandTable.subcommandsOf(row.fullName()).isEmpty()) {
             return null;
         }
         String[] args = resolveSynonyms(typed);
@@ -262,7 +258,7 @@ public final class CommandDispatcher implements CommandRunner {
         int at = CommandTable.indexOfCommand(args);
         // The subcommands of "cluster" share no state, and building all of them would delay the start of the nodes.
         String subcommand = "cluster".equals(name)
-                ? CommandTable.lookup(Arrays.copyOfRange(args, at, args.length)).name()
+                ? CommandTable.lookup(Arrays.copyOfRange(args, at, args.length)).fullName()
                 : "";
         if (subcommand.contains(" ")) {
             return cachedTrees.computeIfAbsent(
@@ -303,9 +299,8 @@ public final class CommandDispatcher implements CommandRunner {
     }
 
     /** Creates the picocli command for an entry of {@link CommandTable}, with the subcommands whose full names are included. */
-    private CommandLine createCommand(
-            CommandTable.CommandInfo row, @Nullable Object parent, Predicate<String> isIncluded) {
-        Object instance = instantiateCommand(row, parent);
+    private CommandLine createCommand(CommandInfo row, @Nullable Object parent, Predicate<String> isIncluded) {
+        Object instance = factory.create(row, parent);
         CommandLine command = new CommandLine(instance);
         acceptPrefixOption(command.getCommandSpec());
         if (row.hasMaxWait()) {
@@ -317,8 +312,8 @@ public final class CommandDispatcher implements CommandRunner {
                             .description("Wait at most this long for moves and replicas.")
                             .build());
         }
-        CommandTable.subcommandsOf(row.name()).stream()
-                .filter(child -> isIncluded.test(child.name()))
+        CommandTable.subcommandsOf(row.fullName()).stream()
+                .filter(child -> isIncluded.test(child.fullName()))
                 .forEach(
                         child -> command.addSubcommand(child.simpleName(), createCommand(child, instance, isIncluded)));
         return command;
@@ -337,37 +332,6 @@ public final class CommandDispatcher implements CommandRunner {
                         .build());
             }
         }
-    }
-
-    /** Instantiates a command's class by reflection, injecting each constructor argument according to its type. */
-    private Object instantiateCommand(CommandTable.CommandInfo row, Object parent) {
-        try {
-            Constructor<?> constructor =
-                    Class.forName("kvctl.cli." + row.className()).getDeclaredConstructors()[0];
-            constructor.setAccessible(true);
-            Object[] dependencies = Arrays.stream(constructor.getParameterTypes())
-                    .map(type -> resolveDependency(type, row, parent))
-                    .toArray();
-            return constructor.newInstance(dependencies);
-        } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException(
-                    "Cannot instantiate a class listed in the command table: " + row.className(), e);
-        }
-    }
-
-    private Object resolveDependency(Class<?> type, CommandTable.CommandInfo row, Object parent) {
-        if (type == Shell.class) {
-            return shell;
-        } else if (type == CommandRunner.class) {
-            return this;
-        } else if (type == Supplier.class) {
-            return (Supplier<SystemUnderTest>)
-                    () -> new SystemUnderTest(shell, this, faultLog, LocalNodeProcessControl::new);
-        } else if (type == CommandTable.CommandInfo.class) {
-            return row;
-        }
-        // The command is an inner class of its parent command, so this parameter is the enclosing instance.
-        return parent;
     }
 
     /**
@@ -394,7 +358,7 @@ public final class CommandDispatcher implements CommandRunner {
 
     private CommandLine buildTreeOf(Predicate<String> isIncluded) {
         CommandLine root = new CommandLine(new RootCommand(shell, this));
-        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
+        for (HelpGroup group : CommandTable.helpGroups()) {
             for (String name : group.commands()) {
                 if (isIncluded.test(name)) {
                     addTopLevelCommand(root, name, isIncluded);
@@ -454,7 +418,7 @@ public final class CommandDispatcher implements CommandRunner {
                         "'" + last.commandSpec().qualifiedName() + "' needs a subcommand.");
             }
             String[] names = last.commandSpec().qualifiedName().split(" ");
-            CommandTable.CommandInfo row = CommandTable.lookup(Arrays.copyOfRange(names, 1, names.length));
+            CommandInfo row = CommandTable.lookup(Arrays.copyOfRange(names, 1, names.length));
             checkFormatAndStoreSupported(last.commandSpec(), row);
             if (row != null
                     && row.effect().needsTimeToSettle()
@@ -488,13 +452,13 @@ public final class CommandDispatcher implements CommandRunner {
             return result.hasSubcommand() ? lastCommandOf(result.subcommand()) : result;
         }
 
-        private void checkFormatAndStoreSupported(CommandSpec command, CommandTable.@Nullable CommandInfo row) {
+        private void checkFormatAndStoreSupported(CommandSpec command, @Nullable CommandInfo row) {
             try {
                 if (row != null && row.rejectsRawFormat()) {
-                    shell.output().rejectRawFormat(row.name());
+                    shell.output().rejectRawFormat(row.fullName());
                 }
                 if (row != null && row.requiresBuiltInStore()) {
-                    shell.requireBuiltInStore(row.name());
+                    shell.requireBuiltInStore(row.fullName());
                 }
             } catch (UserException e) {
                 throw new CommandLine.ParameterException(command.commandLine(), e.getMessage(), e);

@@ -6,8 +6,10 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandSynonyms;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.HelpGroup;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -71,8 +73,8 @@ final class HelpCommand implements Callable<Integer> {
         CommandSpec command = spec.root();
         List<String> names = topics == null ? List.of() : topics;
         String topic = String.join(" ", names);
-        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
-            if (group.name().equals(topic) || group.aliases().contains(topic)) {
+        for (HelpGroup group : CommandTable.helpGroups()) {
+            if (group.topic().equals(topic) || group.aliases().contains(topic)) {
                 if (CommandTable.isTopLevelCommand(topic)) {
                     HelpPrinter.showCommandHelp(
                             shell, command.subcommands().get(topic).getCommandSpec());
@@ -85,8 +87,8 @@ final class HelpCommand implements Callable<Integer> {
             return 0;
         }
         String[] resolved = commands.resolveSynonyms(names.toArray(String[]::new));
-        CommandTable.CommandInfo synonym = names.equals(List.of(resolved)) ? null : CommandTable.lookup(resolved);
-        for (String name : synonym == null ? names : List.of(synonym.name().split(" "))) {
+        CommandInfo synonym = names.equals(List.of(resolved)) ? null : CommandTable.lookup(resolved);
+        for (String name : synonym == null ? names : List.of(synonym.fullName().split(" "))) {
             CommandLine next = command.subcommands()
                     .getOrDefault(name, command.subcommands().get(name.toLowerCase(Locale.ROOT)));
             if (next == null && printLesson(topic)) {

@@ -14,7 +14,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.HelpGroup;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -68,10 +70,10 @@ final class HelpSearch {
                 page.index(OPTION_WEIGHT, term.meaning());
             }
         }
-        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
+        for (HelpGroup group : CommandTable.helpGroups()) {
             group.commands().stream()
                     .filter(pages::containsKey)
-                    .forEach(name -> pages.get(name).index(OPTION_WEIGHT, group.name()));
+                    .forEach(name -> pages.get(name).index(OPTION_WEIGHT, group.topic()));
         }
     }
 
@@ -218,9 +220,8 @@ final class HelpSearch {
     }
 
     private String resolveSynonym(String word) {
-        CommandTable.CommandInfo command =
-                word.startsWith("-") ? null : CommandTable.lookup(commands.resolveSynonyms(word));
-        return command == null ? "" : command.name();
+        CommandInfo command = word.startsWith("-") ? null : CommandTable.lookup(commands.resolveSynonyms(word));
+        return command == null ? "" : command.fullName();
     }
 
     /** Returns the first of the examples that contain the most words of the query, apart from the command's name. */

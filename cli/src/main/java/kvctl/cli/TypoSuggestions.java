@@ -8,6 +8,8 @@ import java.util.Set;
 import java.util.function.Predicate;
 import kvctl.cli.command.repl.MetaCommands;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.ClusterEffect;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandSynonyms;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.text.Words;
@@ -48,8 +50,8 @@ final class TypoSuggestions {
     }
 
     private static boolean isReadOnlyCommand(CommandSpec parent, boolean isRoot, String name) {
-        CommandTable.CommandInfo row = isRoot ? CommandTable.lookup(name) : CommandTable.lookup(parent.name(), name);
-        return row != null && row.effect() == CommandTable.ClusterEffect.READS;
+        CommandInfo row = isRoot ? CommandTable.lookup(name) : CommandTable.lookup(parent.name(), name);
+        return row != null && row.effect() == ClusterEffect.READS;
     }
 
     /**

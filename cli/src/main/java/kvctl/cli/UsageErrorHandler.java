@@ -11,6 +11,8 @@ import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.ClusterEffect;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandSynonyms;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.InvisibleCharacters;
@@ -339,8 +341,8 @@ final class UsageErrorHandler
      */
     private static boolean isSafeToSuggestAsKeyOrValue(CommandSpec command, String arg) {
         String[] names = command.qualifiedName().split(" ");
-        CommandTable.CommandInfo row = CommandTable.lookup(Arrays.copyOfRange(names, 1, names.length));
-        return row != null && row.effect() == CommandTable.ClusterEffect.READS
+        CommandInfo row = CommandTable.lookup(Arrays.copyOfRange(names, 1, names.length));
+        return row != null && row.effect() == ClusterEffect.READS
                 || hasPositionalParameter(command, "VALUE") && arg.matches("-[.]?[0-9].*");
     }
 

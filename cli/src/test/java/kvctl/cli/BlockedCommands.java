@@ -1,6 +1,7 @@
 package kvctl.cli;
 
 import java.util.List;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
 
 /**
@@ -50,7 +51,7 @@ public final class BlockedCommands {
         return List.of(lines.strip().split("; |\n", -1));
     }
 
-    public static CommandTable.CommandInfo commandOf(String line) {
+    public static CommandInfo commandOf(String line) {
         return CommandTable.lookup(line.split(" ", -1));
     }
 }

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.stream.Stream;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
@@ -54,12 +55,12 @@ class BlockedCommandsTest {
                 .flatMap(group -> group.commands().stream())
                 .flatMap(name -> CommandTable.subcommandsOf(name).isEmpty()
                         ? Stream.of(name)
-                        : CommandTable.subcommandsOf(name).stream().map(CommandTable.CommandInfo::name))
+                        : CommandTable.subcommandsOf(name).stream().map(CommandInfo::fullName))
                 .toList();
 
         assertThat(Stream.of(BlockedCommands.SIMULATED, BlockedCommands.REAL, BlockedCommands.OMITTED)
                         .flatMap(List::stream))
-                .map(line -> BlockedCommands.commandOf(line).name())
+                .map(line -> BlockedCommands.commandOf(line).fullName())
                 .containsAll(names);
     }
 

@@ -16,6 +16,7 @@ import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.HelpGroup;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
@@ -60,14 +61,14 @@ final class CommandsPageTest {
                 | | |
                 |---|---|
                 """);
-        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
+        for (HelpGroup group : CommandTable.helpGroups()) {
             List<String> links = new ArrayList<>();
             group.commands().forEach(name -> links.add("[" + name + "](#" + name + ")"));
             appendTableRow(
-                    "[" + group.name() + "](#" + headingAnchor(groupHeading(group)) + ")", String.join(" ", links));
+                    "[" + group.topic() + "](#" + headingAnchor(groupHeading(group)) + ")", String.join(" ", links));
         }
         appendTableRow("all", "[global options](#global-options), [exit codes](#exit-codes)");
-        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
+        for (HelpGroup group : CommandTable.helpGroups()) {
             page.append("\n## ").append(groupHeading(group)).append('\n');
             group.commands()
                     .forEach(name ->
@@ -87,9 +88,9 @@ final class CommandsPageTest {
                 """);
     }
 
-    private static String groupHeading(CommandTable.HelpGroup group) {
-        return group.name().substring(0, 1).toUpperCase(Locale.ROOT)
-                + group.name().substring(1) + ": " + group.purpose();
+    private static String groupHeading(HelpGroup group) {
+        return group.topic().substring(0, 1).toUpperCase(Locale.ROOT)
+                + group.topic().substring(1) + ": " + group.purpose();
     }
 
     /** Returns the link anchor that GitHub generates for a Markdown heading. */

@@ -13,6 +13,7 @@ import java.util.stream.Collectors;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.HelpGroup;
 import kvctl.cluster.process.CdsArchive;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.Test;
@@ -33,7 +34,7 @@ final class HelpTest {
                 .allSatisfy(line -> assertThat(line).hasSizeLessThanOrEqualTo(80));
         List<String> tokens = Arrays.asList(help.split("[\\s,]+"));
         CommandTable.helpGroups()
-                .forEach(group -> assertThat(tokens).contains(group.name()).containsAll(group.commands()));
+                .forEach(group -> assertThat(tokens).contains(group.topic()).containsAll(group.commands()));
         assertThat(help).contains("YAML");
         assertThat(kv.run("--help")).isZero();
         assertThat(kv.out()).isEqualTo(help);
@@ -44,7 +45,7 @@ final class HelpTest {
     @Test
     void helpAllListsEveryCommandWithItsSummary() {
         assertThat(kv.run("help", "--all")).isZero();
-        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
+        for (HelpGroup group : CommandTable.helpGroups()) {
             assertThat(kv.out()).contains(": " + group.purpose() + "\n");
             group.commands().forEach(name -> assertThat(kv.out()).containsPattern("\n  " + name + " +[A-Z]"));
         }
@@ -156,8 +157,8 @@ final class HelpTest {
      */
     @Test
     void launcherScriptListsAllCpuIntensiveCommands() throws IOException {
-        CommandTable.HelpGroup testing = CommandTable.helpGroups().stream()
-                .filter(group -> group.name().equals("testing"))
+        HelpGroup testing = CommandTable.helpGroups().stream()
+                .filter(group -> group.topic().equals("testing"))
                 .findFirst()
                 .orElseThrow();
         assertThat(Files.readString(Path.of("src/main/launcher/kvctl.sh")))

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.HelpGroup;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -105,7 +106,7 @@ final class NewcomerHintsTest extends FakeNodeTestBase {
 
     @Test
     void hintsOfEveryCommandNameOnlyTheUsersTargets() {
-        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
+        for (HelpGroup group : CommandTable.helpGroups()) {
             for (String command : group.commands()) {
                 for (String targets : List.of("n7", "g7 n7", "n7 n8", "delhi")) {
                     String line = command + " " + targets + " --bogus";

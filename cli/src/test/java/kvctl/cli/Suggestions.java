@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.Tokenizer;
 
@@ -85,9 +86,9 @@ public final class Suggestions {
 
     /** Returns the full name of the command, or an empty string if the arguments have only global options. */
     public static String kindOf(List<String> args) {
-        CommandTable.CommandInfo command = CommandTable.lookup(
+        CommandInfo command = CommandTable.lookup(
                 args.subList(indexOfCommand(args), args.size()).toArray(String[]::new));
-        return command == null ? "" : command.name();
+        return command == null ? "" : command.fullName();
     }
 
     private static int indexOfCommand(List<String> args) {

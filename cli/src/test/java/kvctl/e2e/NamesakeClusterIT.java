@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
@@ -251,7 +252,7 @@ final class NamesakeClusterIT {
                 .flatMap(group -> group.commands().stream())
                 .flatMap(name -> CommandTable.subcommandsOf(name).isEmpty() || name.equals("bench")
                         ? Stream.of(name)
-                        : CommandTable.subcommandsOf(name).stream().map(CommandTable.CommandInfo::name))
+                        : CommandTable.subcommandsOf(name).stream().map(CommandInfo::fullName))
                 .toList());
         assertThat(names).containsAll(arguments.keySet());
         names.removeIf(name -> WITHOUT_CLUSTER.contains(name) || INTERACTIVE.contains(name));

@@ -10,6 +10,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
+import kvctl.cli.core.syntax.ClusterEffect;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.local.ClusterDir;
 import org.junit.jupiter.api.Test;
@@ -63,7 +65,7 @@ final class ReadTokenIT {
                 } else if (line.equals("migrate cancel")) {
                     owner.run("-e", "migrate pause", "-e", "join g4 n1").assertSuccess();
                 }
-                tested.add(CommandTable.lookup(line.split(" ")).name());
+                tested.add(CommandTable.lookup(line.split(" ")).fullName());
                 KvctlRunner.CommandResult result = reader.run(("-c 127.0.0.1:" + owner.basePort() + " --token-file "
                                 + tokens.resolve("read.token") + " " + line)
                         .split(" "));
@@ -91,8 +93,8 @@ final class ReadTokenIT {
                         .flatMap(group -> group.commands().stream())
                         .flatMap(name -> Stream.concat(
                                 Stream.of(CommandTable.lookup(name)), CommandTable.subcommandsOf(name).stream()))
-                        .filter(row -> row.effect() != CommandTable.ClusterEffect.READS)
-                        .map(CommandTable.CommandInfo::name))
+                        .filter(row -> row.effect() != ClusterEffect.READS)
+                        .map(CommandInfo::fullName))
                 .allMatch(name -> tested.contains(name) || name.matches(UNAFFECTED));
     }
 

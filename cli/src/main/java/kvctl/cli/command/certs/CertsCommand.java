@@ -65,7 +65,7 @@ import picocli.CommandLine.Option;
             "  Start rotating the tokens:",
             "    kvctl cluster certs -f topology.yaml --new-tokens add"
         })
-final class CertsCommand implements Callable<Integer> {
+public final class CertsCommand implements Callable<Integer> {
     private static final String CA_NAME = CertificateGenerator.CA_NAME;
     private static final List<String> TOKEN_FILES =
             List.of(NodeFiles.ADMIN_TOKEN_FILE, NodeFiles.DATA_TOKEN_FILE, NodeFiles.READ_TOKEN_FILE);
@@ -125,7 +125,7 @@ final class CertsCommand implements Callable<Integer> {
     private Path certsDir;
     private Path tokensDir;
 
-    CertsCommand(Shell shell) {
+    public CertsCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
             "  Without confirmation:",
             "    kvctl checkpoint delete cut-off --yes"
         })
-final class CheckpointDeleteCommand implements Callable<Integer> {
+public final class CheckpointDeleteCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(paramLabel = "CHECKPOINT", description = "The name of the checkpoint.")
@@ -34,7 +34,7 @@ final class CheckpointDeleteCommand implements Callable<Integer> {
             description = "Don't ask before deleting.")
     private boolean yes;
 
-    CheckpointDeleteCommand(Shell shell) {
+    public CheckpointDeleteCommand(Shell shell) {
         this.shell = shell;
     }
 

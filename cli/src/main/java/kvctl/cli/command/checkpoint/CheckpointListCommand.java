@@ -28,10 +28,10 @@ import picocli.CommandLine.Command;
             "  List those of another cluster, as JSON:",
             "    kvctl -c lab checkpoint list -o json"
         })
-final class CheckpointListCommand implements Callable<Integer> {
+public final class CheckpointListCommand implements Callable<Integer> {
     private final Shell shell;
 
-    CheckpointListCommand(Shell shell) {
+    public CheckpointListCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -43,7 +43,7 @@ import picocli.CommandLine.Parameters;
             "  Without confirmation:",
             "    kvctl checkpoint restore cut-off --yes"
         })
-final class CheckpointRestoreCommand implements Callable<Integer> {
+public final class CheckpointRestoreCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(
@@ -63,7 +63,7 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
                     + "30s).")
     private String wait;
 
-    CheckpointRestoreCommand(Shell shell) {
+    public CheckpointRestoreCommand(Shell shell) {
         this.shell = shell;
     }
 

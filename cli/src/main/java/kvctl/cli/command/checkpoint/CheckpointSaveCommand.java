@@ -64,13 +64,13 @@ import picocli.CommandLine.Parameters;
             "  Save the state of another cluster:",
             "    kvctl -c lab checkpoint save full-disk -o json"
         })
-final class CheckpointSaveCommand implements Callable<Integer> {
+public final class CheckpointSaveCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(paramLabel = "NEW", description = "The name for the checkpoint.")
     private String name;
 
-    CheckpointSaveCommand(Shell shell) {
+    public CheckpointSaveCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -26,10 +26,10 @@ import picocli.CommandLine.Command;
             "harmless."
         },
         footer = {"  Prepare it now:", "    kvctl setup"})
-final class CdsArchiveSetupCommand implements Callable<Integer> {
+public final class CdsArchiveSetupCommand implements Callable<Integer> {
     private final Shell shell;
 
-    CdsArchiveSetupCommand(Shell shell) {
+    public CdsArchiveSetupCommand(Shell shell) {
         this.shell = shell;
     }
 

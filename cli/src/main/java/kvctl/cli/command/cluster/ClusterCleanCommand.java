@@ -50,7 +50,7 @@ import picocli.CommandLine.Option;
             "  Remove it without confirmation:",
             "    kvctl cluster clean --yes"
         })
-final class ClusterCleanCommand implements Callable<Integer> {
+public final class ClusterCleanCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Option(names = "--dry-run", description = "Only show what would be removed.")
@@ -70,7 +70,7 @@ final class ClusterCleanCommand implements Callable<Integer> {
         void run() throws IOException;
     }
 
-    ClusterCleanCommand(Shell shell) {
+    public ClusterCleanCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -65,7 +65,7 @@ public final class ClusterDownCommand implements Callable<Integer> {
                     + " is gone or the directory was moved.")
     private boolean force;
 
-    ClusterDownCommand(Shell shell) {
+    public ClusterDownCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -24,10 +24,10 @@ import picocli.CommandLine.Command;
         header = "List your clusters on this machine.",
         description = "%nA '*' marks the current cluster, which commands use if you name none.",
         footer = {"  List the clusters:", "    kvctl cluster list", "  As JSON:", "    kvctl cluster list -o json"})
-final class ClusterListCommand implements Callable<Integer> {
+public final class ClusterListCommand implements Callable<Integer> {
     private final Shell shell;
 
-    ClusterListCommand(Shell shell) {
+    public ClusterListCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -85,7 +85,7 @@ import picocli.CommandLine.Spec;
             "  Start your own Raft on five nodes:",
             "    kvctl cluster up --program './my-raft {data}' --nodes 5"
         })
-final class ClusterUpCommand implements Callable<Integer> {
+public final class ClusterUpCommand implements Callable<Integer> {
     private static final String ALL_STOPPED_MESSAGE = "All its nodes were stopped.";
 
     private final Shell shell;
@@ -167,7 +167,7 @@ final class ClusterUpCommand implements Callable<Integer> {
     /** True while this command owns running nodes that it must kill if a second signal forces it to exit. */
     private volatile boolean killNodesOnAbort;
 
-    ClusterUpCommand(Shell shell, CommandRunner commands) {
+    public ClusterUpCommand(Shell shell, CommandRunner commands) {
         this.shell = shell;
         this.commands = commands;
     }

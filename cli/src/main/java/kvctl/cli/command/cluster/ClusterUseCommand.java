@@ -20,13 +20,13 @@ import picocli.CommandLine.Parameters;
             "  Show all clusters:",
             "    kvctl cluster list"
         })
-final class ClusterUseCommand implements Callable<Integer> {
+public final class ClusterUseCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(paramLabel = "NAME", description = "A cluster on this machine; it need not be running.")
     private String name;
 
-    ClusterUseCommand(Shell shell) {
+    public ClusterUseCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -6,7 +6,7 @@ import picocli.CommandLine.Command;
  * Holds the parent commands {@code cluster}, {@code node} and {@code checkpoint}, which only group subcommands and
  * provide help text.
  */
-final class ParentCommands {
+public final class ParentCommands {
     private ParentCommands() {}
 
     @Command(
@@ -20,7 +20,7 @@ final class ParentCommands {
                 "  Stop them:",
                 "    kvctl cluster down"
             })
-    static final class ClusterParentCommand {}
+    public static final class ClusterParentCommand {}
 
     @Command(
             name = "node",
@@ -35,7 +35,7 @@ final class ParentCommands {
                 "  Run a node as a service:",
                 "    kvctl node run --topology topology.yaml --node n1 --data /var/lib/kvctl"
             })
-    static final class NodeParentCommand {}
+    public static final class NodeParentCommand {}
 
     @Command(
             name = "checkpoint",
@@ -48,5 +48,5 @@ final class ParentCommands {
                 "  List all checkpoints:",
                 "    kvctl checkpoint list"
             })
-    static final class CheckpointParentCommand {}
+    public static final class CheckpointParentCommand {}
 }

@@ -109,7 +109,7 @@ public final class TtlCommand implements Callable<Integer> {
             header = "Remove a key's TTL, so it never expires.",
             description = "%nA key without a TTL is not changed. If the key does not exist, the exit code is 3.",
             footer = {"  Keep a key that was stored with --ttl:", "    kvctl persist session:ann"})
-    static final class RemoveTtlCommand implements Callable<Integer> {
+    public static final class RemoveTtlCommand implements Callable<Integer> {
         private final Shell shell;
 
         @Parameters(paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
@@ -118,7 +118,7 @@ public final class TtlCommand implements Callable<Integer> {
         @Mixin
         private final RequestIdOption requestIdOption = new RequestIdOption();
 
-        RemoveTtlCommand(Shell shell) {
+        public RemoveTtlCommand(Shell shell) {
             this.shell = shell;
         }
 

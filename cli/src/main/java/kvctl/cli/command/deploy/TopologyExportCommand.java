@@ -103,7 +103,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
                     + " The nodes keep their ids, names and addresses.")
     private boolean isExisting;
 
-    TopologyExportCommand(Shell shell) {
+    public TopologyExportCommand(Shell shell) {
         this.shell = shell;
     }
 
@@ -124,7 +124,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
                 "  Write the files for Docker Compose:",
                 "    kvctl topology export --format compose"
             })
-    static final class TopologyParentCommand {}
+    public static final class TopologyParentCommand {}
 
     @Override
     public Integer call() throws IOException {

@@ -19,7 +19,7 @@ import picocli.CommandLine.Parameters;
         name = "init",
         header = "Write a commented topology file to start from.",
         footer = {"  Write lab.yaml, which describes a cluster named lab:", "    kvctl topology init lab.yaml"})
-final class TopologyInitCommand implements Callable<Integer> {
+public final class TopologyInitCommand implements Callable<Integer> {
     private static final String TEMPLATE = """
             # The nodes and groups of a cluster. Only 'nodes' is required.
 
@@ -61,7 +61,7 @@ final class TopologyInitCommand implements Callable<Integer> {
             description = "The new file (default: topology.yaml); - is standard output.")
     private Path file;
 
-    TopologyInitCommand(Shell shell) {
+    public TopologyInitCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -8,7 +8,7 @@ import java.util.concurrent.Callable;
 import java.util.function.BiFunction;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cluster.FaultSpec;
 import kvctl.protocol.Fault;
 import kvctl.text.UserException;
@@ -23,7 +23,7 @@ import picocli.CommandLine.Spec;
  * {@link LinkFaultType} to a set of links.
  */
 @Command
-final class LinkFaultCommand implements Callable<Integer> {
+public final class LinkFaultCommand implements Callable<Integer> {
     private final Shell shell;
     private final LinkFaultType faultType;
 
@@ -39,9 +39,9 @@ final class LinkFaultCommand implements Callable<Integer> {
     @Mixin
     private final FaultOptions options = new FaultOptions();
 
-    LinkFaultCommand(Shell shell, CommandTable.CommandInfo row) {
+    public LinkFaultCommand(Shell shell, CommandInfo row) {
         this.shell = shell;
-        this.faultType = LinkFaultType.valueOf(row.name().toUpperCase(Locale.ROOT));
+        this.faultType = LinkFaultType.valueOf(row.fullName().toUpperCase(Locale.ROOT));
     }
 
     @Spec

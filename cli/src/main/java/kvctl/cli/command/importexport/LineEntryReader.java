@@ -6,6 +6,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.text.Confusables;
 import kvctl.text.SourceReader;
@@ -156,7 +157,7 @@ final class LineEntryReader implements EntryReader {
      */
     private static boolean isKeyValueCommandName(String token) {
         String name = token.toLowerCase(Locale.ROOT);
-        CommandTable.CommandInfo row = CommandTable.lookup(name);
+        CommandInfo row = CommandTable.lookup(name);
         return SCRIPT_COMMANDS.contains(name)
                 || row != null && row.isAllowedInWebUi() && !row.effect().needsTimeToSettle();
     }

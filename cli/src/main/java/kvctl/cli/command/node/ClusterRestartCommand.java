@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cluster.local.ClusterDir;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -27,7 +27,7 @@ import picocli.CommandLine.Parameters;
             "  Restart them all at once, which is quicker but interrupts clients:",
             "    kvctl cluster restart demo --at-once"
         })
-final class ClusterRestartCommand implements Callable<Integer> {
+public final class ClusterRestartCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(paramLabel = "NAME", arity = "0..1", description = "The cluster (default: the current one).")
@@ -42,7 +42,7 @@ final class ClusterRestartCommand implements Callable<Integer> {
             description = "How long to wait until a node has joined its groups (default 30s).")
     private String wait;
 
-    ClusterRestartCommand(Shell shell) {
+    public ClusterRestartCommand(Shell shell) {
         this.shell = shell;
     }
 
@@ -52,7 +52,7 @@ final class ClusterRestartCommand implements Callable<Integer> {
         if (name != null) {
             shell.session().applySettings(shell.settings().withCluster(name));
         }
-        return new NodeProcessCommand(shell, CommandTable.lookup("restart"))
+        return new NodeProcessCommand(shell, CommandInfo.RESTART)
                 .applyActionToAllNodes(dir, restartOptions, LocalNodeProcesses.startTimeoutMs(shell, wait));
     }
 }

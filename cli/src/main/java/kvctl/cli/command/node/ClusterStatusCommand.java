@@ -50,7 +50,7 @@ import picocli.CommandLine.Parameters;
             "  Show all your clusters:",
             "    kvctl cluster status --all"
         })
-final class ClusterStatusCommand implements Callable<Integer> {
+public final class ClusterStatusCommand implements Callable<Integer> {
     private static final int STATUS_TIMEOUT_MS = 1_000;
 
     private final Shell shell;
@@ -61,7 +61,7 @@ final class ClusterStatusCommand implements Callable<Integer> {
     @Option(names = "--all", description = "All your clusters on this machine.")
     private boolean all;
 
-    ClusterStatusCommand(Shell shell) {
+    public ClusterStatusCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
             "  Follow the logs until Ctrl-C:",
             "    kvctl cluster logs --follow"
         })
-final class LogsCommand implements Callable<Integer> {
+public final class LogsCommand implements Callable<Integer> {
     private static final long POLL_INTERVAL_MS = 200;
 
     private final Shell shell;
@@ -58,7 +58,7 @@ final class LogsCommand implements Callable<Integer> {
     @Option(names = "--follow", description = "Keep showing new lines, until Ctrl-C.")
     private boolean follow;
 
-    LogsCommand(Shell shell) {
+    public LogsCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -103,7 +103,7 @@ public final class NodeAddCommand implements Callable<Integer> {
     /** The certificates and keys that this command has created, by node name. */
     private final Map<String, List<Path>> createdFiles = new HashMap<>();
 
-    NodeAddCommand(Shell shell) {
+    public NodeAddCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -23,7 +23,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.client.KvClient;
 import kvctl.cluster.SlowMotion;
 import kvctl.cluster.local.ClusterDir;
@@ -75,9 +75,9 @@ public final class NodeProcessCommand implements Callable<Integer> {
             description = "How long to wait until a started node has joined its groups (default 30s); 0 does not wait.")
     private String wait;
 
-    NodeProcessCommand(Shell shell, CommandTable.CommandInfo row) {
+    public NodeProcessCommand(Shell shell, CommandInfo row) {
         this.shell = shell;
-        this.action = ProcessAction.valueOf(row.name().toUpperCase(Locale.ROOT));
+        this.action = ProcessAction.valueOf(row.fullName().toUpperCase(Locale.ROOT));
     }
 
     @Spec

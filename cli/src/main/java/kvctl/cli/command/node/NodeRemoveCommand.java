@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
             "  Drain and decommission the node:",
             "    kvctl node remove n1"
         })
-final class NodeRemoveCommand implements Callable<Integer> {
+public final class NodeRemoveCommand implements Callable<Integer> {
 
     private final Shell shell;
 
@@ -51,7 +51,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
                     + " unavailable.")
     private boolean yes;
 
-    NodeRemoveCommand(Shell shell) {
+    public NodeRemoveCommand(Shell shell) {
         this.shell = shell;
     }
 

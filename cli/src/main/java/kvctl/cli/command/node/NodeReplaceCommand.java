@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
                 "%nAll data on the node is deleted. The node then copies everything from the others, and votes again "
                         + "when it has done so. This needs a majority of the other nodes in each of its groups.",
         footer = {"  Wipe the disk of n2, and reset it from the other nodes:", "    kvctl node replace n2"})
-final class NodeReplaceCommand implements Callable<Integer> {
+public final class NodeReplaceCommand implements Callable<Integer> {
 
     private final Shell shell;
 
@@ -47,7 +47,7 @@ final class NodeReplaceCommand implements Callable<Integer> {
             description = "Delete the node's data without asking.")
     private boolean yes;
 
-    NodeReplaceCommand(Shell shell) {
+    public NodeReplaceCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -79,7 +79,7 @@ public final class NodeRunCommand implements Callable<Integer> {
     @Option(names = "--insecure", description = "Accept connections from other machines even without TLS and tokens.")
     private boolean insecure;
 
-    NodeRunCommand(Shell shell) {
+    public NodeRunCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -35,7 +35,7 @@ import picocli.CommandLine.Parameters;
                     + " other nodes have all data."
         },
         footer = {"  Repair the data of n2:", "    kvctl cluster repair n2"})
-final class RepairCorruptNodeCommand implements Callable<Integer> {
+public final class RepairCorruptNodeCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(paramLabel = "NODE", description = "The name of the node.")
@@ -48,7 +48,7 @@ final class RepairCorruptNodeCommand implements Callable<Integer> {
             description = "How long to wait until the node has copied everything (default 5m).")
     private String wait;
 
-    RepairCorruptNodeCommand(Shell shell) {
+    public RepairCorruptNodeCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -40,7 +40,7 @@ import picocli.CommandLine.Parameters;
             "  Take the shards that no disk has from a backup:",
             "    kvctl cluster recover --backup cities.backup"
         })
-final class RecoverClusterCommand implements Callable<Integer> {
+public final class RecoverClusterCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(paramLabel = "NAME", arity = "0..1", description = "The cluster (default: the current one).")
@@ -66,7 +66,7 @@ final class RecoverClusterCommand implements Callable<Integer> {
             description = "How long to wait until the new nodes are ready (default 30s).")
     private @Nullable String wait;
 
-    RecoverClusterCommand(Shell shell) {
+    public RecoverClusterCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -21,8 +21,9 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.SignalDispatcher;
 import kvctl.cli.core.shell.SignalDispatcher.Event;
 import kvctl.cli.core.shell.SignalDispatcher.Registration;
+import kvctl.cli.core.syntax.ClusterEffect;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandReader;
-import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.InterruptPolicy;
 import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
@@ -537,9 +538,8 @@ public final class Repl {
      * about shard migrations that the command has already reported, and those about the faults of a lesson.
      */
     private void refreshStatusAfter(Tokenizer.TokenizedLine line) {
-        CommandTable.CommandInfo command =
-                SessionRecorder.lookUpCommandInfo(CommandLineExecutor.stripPastedPrompt(line.args()));
-        boolean isLesson = command != null && command.name().equals("lesson");
+        CommandInfo command = SessionRecorder.lookUpCommandInfo(CommandLineExecutor.stripPastedPrompt(line.args()));
+        boolean isLesson = command != null && command.fullName().equals("lesson");
         if (command == null || !command.effect().needsTimeToSettle() && !isLesson) {
             return;
         }
@@ -547,7 +547,7 @@ public final class Repl {
         synchronized (pendingNotices) {
             if (isLesson) {
                 pendingNotices.clear();
-            } else if (command.effect() == CommandTable.ClusterEffect.MOVES) {
+            } else if (command.effect() == ClusterEffect.MOVES) {
                 pendingNotices.removeIf(notice -> notice.contains("] " + ReplClusterPoller.MIGRATION_NOTICE_PREFIX));
             }
         }

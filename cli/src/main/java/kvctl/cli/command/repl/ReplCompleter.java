@@ -336,7 +336,7 @@ public final class ReplCompleter implements Completer {
                 addSubcommandCandidates(root.getCommandSpec(), candidates);
                 if (label.equals("COMMAND")) {
                     addLiteralCandidates(candidates, "exit-codes");
-                    CommandTable.helpGroups().forEach(group -> addLiteralCandidates(candidates, group.name()));
+                    CommandTable.helpGroups().forEach(group -> addLiteralCandidates(candidates, group.topic()));
                 }
             }
             case "CODE" -> {

@@ -20,8 +20,9 @@ import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.ReplListener;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.ClusterEffect;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
-import kvctl.cli.core.syntax.CommandTable.ClusterEffect;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
@@ -139,7 +140,7 @@ final class SessionRecorder implements ReplListener {
         String[] args = CommandLineExecutor.stripPastedPrompt(line.args());
         String name = args.length == 0 ? "" : args[0];
         String impliedOption = shell.console().takeImpliedOption();
-        CommandTable.CommandInfo command = lookUpCommandInfo(args);
+        CommandInfo command = lookUpCommandInfo(args);
         boolean didNothing = code == ExitCode.USAGE.code() || code == ExitCode.UNSAFE.code();
         if (didNothing || EXIT_COMMANDS.contains(name) || command != null && command.isInteractive()) {
             return;
@@ -180,7 +181,7 @@ final class SessionRecorder implements ReplListener {
     }
 
     /** Returns the command table entry for the command in the arguments, or null if the command is unknown. */
-    static CommandTable.@Nullable CommandInfo lookUpCommandInfo(String... args) {
+    static @Nullable CommandInfo lookUpCommandInfo(String... args) {
         return CommandTable.lookup(Arrays.copyOfRange(args, commandNameIndex(args), args.length));
     }
 
@@ -207,13 +208,13 @@ final class SessionRecorder implements ReplListener {
      */
     static String insertOptionAfterCommandName(String option, String text, Tokenizer.TokenizedLine line) {
         String[] args = CommandLineExecutor.stripPastedPrompt(line.args());
-        CommandTable.CommandInfo command = lookUpCommandInfo(args);
+        CommandInfo command = lookUpCommandInfo(args);
         if (option.isEmpty() || command == null) {
             return text;
         }
         int nameIndex = line.tokens().size() - args.length + commandNameIndex(args);
         int at = line.tokens()
-                .get(nameIndex + (command.name().indexOf(' ') < 0 ? 0 : 1))
+                .get(nameIndex + (command.fullName().indexOf(' ') < 0 ? 0 : 1))
                 .end();
         return text.substring(0, at) + " " + option + text.substring(at);
     }

@@ -20,6 +20,7 @@ import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandReader;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.Tokenizer;
@@ -277,10 +278,10 @@ public final class ScriptRunner {
     }
 
     private static boolean isNonFatalLessonCommandExit(ScriptPosition position, int code) {
-        CommandTable.CommandInfo command = CommandTable.lookup(
+        CommandInfo command = CommandTable.lookup(
                 CommandLineExecutor.stripPastedPrompt(position.parsed().args()));
         return command != null
-                && command.isLessonCommand()
+                && command.continuesScriptAfterFailure()
                 && code != ExitCode.USAGE.code()
                 && code < MIN_SIGNAL_EXIT_CODE;
     }

@@ -29,7 +29,7 @@ import picocli.CommandLine.Command;
                 + " If a shard is still undecided after 10s or a longer --timeout, the exit code is 7,"
                 + " and the cancellation continues.",
         footer = {"  Abort a join, leave or move that is stuck:", "    kvctl migrate cancel"})
-final class CancelMigrationsCommand implements Callable<Integer> {
+public final class CancelMigrationsCommand implements Callable<Integer> {
 
     /** The result of cancelling one shard's migration. Scripts see the names in lower case. */
     private enum Outcome {
@@ -44,7 +44,7 @@ final class CancelMigrationsCommand implements Callable<Integer> {
     private final List<ShardOutcome> outcomes = new ArrayList<>();
     private final List<String> sentences = new ArrayList<>();
 
-    CancelMigrationsCommand(Shell shell) {
+    public CancelMigrationsCommand(Shell shell) {
         this.shell = shell;
     }
 

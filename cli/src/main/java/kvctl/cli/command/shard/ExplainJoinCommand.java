@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         header = "Add a group as 'join' does, and show which shards move there, and when.",
         footer = {"  Add a group:", "    kvctl explain join g3 n1 n2 n3"})
-final class ExplainJoinCommand implements Callable<Integer> {
+public final class ExplainJoinCommand implements Callable<Integer> {
 
     private final Shell shell;
     private final Map<Integer, MigrationTiming> timings = new HashMap<>();
@@ -45,7 +45,7 @@ final class ExplainJoinCommand implements Callable<Integer> {
         private @Nullable Long servedMs;
     }
 
-    ExplainJoinCommand(Shell shell) {
+    public ExplainJoinCommand(Shell shell) {
         this.shell = shell;
     }
 

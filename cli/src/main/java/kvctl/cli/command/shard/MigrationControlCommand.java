@@ -69,7 +69,7 @@ public final class MigrationControlCommand {
                 "  Stop each migration just before its shard is frozen:",
                 "    kvctl migrate pause --at catch-up"
             })
-    static final class PauseMigrationsCommand implements Callable<Integer> {
+    public static final class PauseMigrationsCommand implements Callable<Integer> {
         private final Shell shell;
 
         @Option(
@@ -78,7 +78,7 @@ public final class MigrationControlCommand {
                 description = "Pause in this phase: copy, catch-up, freeze, hand-over or delete.")
         private @Nullable String at;
 
-        PauseMigrationsCommand(Shell shell) {
+        public PauseMigrationsCommand(Shell shell) {
             this.shell = shell;
         }
 
@@ -117,10 +117,10 @@ public final class MigrationControlCommand {
             name = "resume",
             header = "Continue after 'migrate pause'.",
             footer = {"  Continue:", "    kvctl migrate resume"})
-    static final class ResumeMigrationsCommand implements Callable<Integer> {
+    public static final class ResumeMigrationsCommand implements Callable<Integer> {
         private final Shell shell;
 
-        ResumeMigrationsCommand(Shell shell) {
+        public ResumeMigrationsCommand(Shell shell) {
             this.shell = shell;
         }
 
@@ -143,7 +143,7 @@ public final class MigrationControlCommand {
                 "  Full speed again:",
                 "    kvctl migrate slow off"
             })
-    static final class SlowMigrationsCommand implements Callable<Integer> {
+    public static final class SlowMigrationsCommand implements Callable<Integer> {
         private final Shell shell;
 
         @Parameters(
@@ -152,7 +152,7 @@ public final class MigrationControlCommand {
                 description = "The time added to each phase, up to 1m (default 2s); or off.")
         private String time = "2s";
 
-        SlowMigrationsCommand(Shell shell) {
+        public SlowMigrationsCommand(Shell shell) {
             this.shell = shell;
         }
 
@@ -186,13 +186,13 @@ public final class MigrationControlCommand {
                 "  Without a limit:",
                 "    kvctl migrate throttle off"
             })
-    static final class ThrottleMigrationsCommand implements Callable<Integer> {
+    public static final class ThrottleMigrationsCommand implements Callable<Integer> {
         private final Shell shell;
 
         @Parameters(paramLabel = "RATE", description = "Bytes per second, such as 500000, 512KiB or 4MiB/s; or off.")
         private String rate;
 
-        ThrottleMigrationsCommand(Shell shell) {
+        public ThrottleMigrationsCommand(Shell shell) {
             this.shell = shell;
         }
 

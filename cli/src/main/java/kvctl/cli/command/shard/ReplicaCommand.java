@@ -92,11 +92,11 @@ public final class ReplicaCommand {
             name = "add",
             header = "Add replicas of a group on more nodes.",
             footer = {"  Add replicas on n4 and n5:", "    kvctl replica add g1 n4 n5"})
-    static final class AddReplicaCommand extends ReplicaChangeCommand {
+    public static final class AddReplicaCommand extends ReplicaChangeCommand {
         @Parameters(index = "1..*", arity = "1..*", paramLabel = "NODE", description = "The nodes that get a replica.")
         private List<String> nodes;
 
-        AddReplicaCommand(Shell shell) {
+        public AddReplicaCommand(Shell shell) {
             super(shell);
         }
 
@@ -123,7 +123,7 @@ public final class ReplicaCommand {
             header = "Remove replicas of a group from nodes.",
             description = "%nThe data there is deleted as soon as the group works without it.",
             footer = {"  Remove the replica on n1:", "    kvctl replica remove g1 n1"})
-    static final class RemoveReplicaCommand extends ReplicaChangeCommand {
+    public static final class RemoveReplicaCommand extends ReplicaChangeCommand {
 
         @Parameters(
                 index = "1..*",
@@ -138,7 +138,7 @@ public final class ReplicaCommand {
                         + "the group.")
         private boolean yes;
 
-        RemoveReplicaCommand(Shell shell) {
+        public RemoveReplicaCommand(Shell shell) {
             super(shell);
         }
 
@@ -174,14 +174,14 @@ public final class ReplicaCommand {
             name = "move",
             header = "Move a replica of a group from one node to another.",
             footer = {"  Move the replica from n1 to n4:", "    kvctl replica move g1 n1 n4"})
-    static final class MoveReplicaCommand extends ReplicaChangeCommand {
+    public static final class MoveReplicaCommand extends ReplicaChangeCommand {
         @Parameters(index = "1", paramLabel = "FROM", description = "The node that has the replica.")
         private String from;
 
         @Parameters(index = "2", paramLabel = "TO", description = "The node that gets it.")
         private String to;
 
-        MoveReplicaCommand(Shell shell) {
+        public MoveReplicaCommand(Shell shell) {
             super(shell);
         }
 

@@ -5,6 +5,7 @@ import java.util.List;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.HelpGroup;
 
 /**
  * Prints the top-level help, which fits on an 80x24 screen: the commands for getting started, then the names of all
@@ -57,7 +58,7 @@ public final class HelpOverview {
 
     /** Prints the command names by group, one group per line, omitting the commands in {@code excluded}. */
     public static void printGroups(Console console, List<String> excluded) {
-        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
+        for (HelpGroup group : CommandTable.helpGroups()) {
             List<String> lines = new ArrayList<>(List.of(""));
             for (String name : group.commands()) {
                 String line = lines.get(lines.size() - 1);
@@ -71,7 +72,7 @@ public final class HelpOverview {
                 }
             }
             for (int i = 0; i < lines.size(); i++) {
-                printEntry(console, i == 0 ? group.name() : "", TOPIC_WIDTH, lines.get(i));
+                printEntry(console, i == 0 ? group.topic() : "", TOPIC_WIDTH, lines.get(i));
             }
         }
     }

@@ -6,6 +6,7 @@ import java.util.Locale;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.HelpGroup;
 import kvctl.cli.core.syntax.ShellHints;
 import kvctl.platform.OperatingSystem;
 import picocli.CommandLine;
@@ -45,7 +46,7 @@ public final class HelpPrinter {
     }
 
     /** Prints the commands of one help group with their summaries. */
-    public static int showHelpGroup(Shell shell, CommandSpec root, CommandTable.HelpGroup group) {
+    public static int showHelpGroup(Shell shell, CommandSpec root, HelpGroup group) {
         fitToTerminal(shell, root);
         Ansi ansi = shell.console().usesColorOnStdout() ? Ansi.ON : Ansi.OFF;
         CommandLine.Help help = new CommandLine.Help(root, CommandLine.Help.defaultColorScheme(ansi));
@@ -126,10 +127,10 @@ public final class HelpPrinter {
         return out.toString();
     }
 
-    private static String renderGroup(CommandLine.Help help, CommandTable.HelpGroup group) {
+    private static String renderGroup(CommandLine.Help help, HelpGroup group) {
         StringBuilder out = new StringBuilder();
-        String name = group.name().substring(0, 1).toUpperCase(Locale.ROOT)
-                + group.name().substring(1);
+        String name = group.topic().substring(0, 1).toUpperCase(Locale.ROOT)
+                + group.topic().substring(1);
         out.append(name).append(": ").append(group.purpose()).append('\n');
         for (String command : group.commands()) {
             String left = "  "

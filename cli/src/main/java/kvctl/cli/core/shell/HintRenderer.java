@@ -5,6 +5,7 @@ import java.util.Set;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.ReplHints;
 import kvctl.cli.core.syntax.ShellHints;
@@ -79,12 +80,12 @@ record HintRenderer(
     }
 
     private boolean actsOnSelectedCluster(String command) {
-        CommandTable.CommandInfo info = CommandTable.lookup(command.split("[^a-z-]+", 3));
-        if (info == null || CLUSTERLESS_COMMANDS.contains(info.name()) || command.contains(" -c ")) {
+        CommandInfo info = CommandTable.lookup(command.split("[^a-z-]+", 3));
+        if (info == null || CLUSTERLESS_COMMANDS.contains(info.fullName()) || command.contains(" -c ")) {
             return false;
         }
-        boolean hasArguments = command.startsWith(info.name() + " ");
-        return switch (info.name()) {
+        boolean hasArguments = command.startsWith(info.fullName() + " ");
+        return switch (info.fullName()) {
             case "cluster up" ->
                 !hasArguments
                         && (settings.cluster() == null || !settings.cluster().contains(":"));

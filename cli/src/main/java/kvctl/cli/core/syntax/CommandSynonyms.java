@@ -287,7 +287,7 @@ public final class CommandSynonyms {
             Match match = rule.operator().equals("=") ? null : rule.match(args, start);
             if (match != null && rule.operator().equals("~")) {
                 String command = CommandTable.lookup(rule.result().toArray(String[]::new))
-                        .name();
+                        .fullName();
                 return new Advice(command, rule.pattern().size() == 1 ? null : match.formatLine());
             } else if (match != null) {
                 return new Advice(null, rule.result().isEmpty() ? null : match.formatHint());

@@ -3,7 +3,7 @@ package kvctl.cli.core.syntax;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Describes what an interrupt (Ctrl-C or SIGTERM) leaves behind. Each row of {@link CommandTable} names a policy, which
+ * Describes what an interrupt (Ctrl-C or SIGTERM) leaves behind. Each {@link CommandInfo} names a policy, which
  * determines the hint that follows "Cancelled." and how long a terminating process waits for the command. A command
  * that knows more, such as the number of keys that it has written, catches the cancellation and reports that instead.
  */

@@ -16,7 +16,7 @@ import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
-import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
@@ -74,8 +74,8 @@ public final class ExplainCommand {
     }
 
     @Command(header = "Write a value, and show each step with its time.")
-    final class WriteSubcommand implements Callable<Integer> {
-        private final CommandTable.CommandInfo row;
+    public final class WriteSubcommand implements Callable<Integer> {
+        private final CommandInfo row;
 
         @Spec
         private CommandSpec spec;
@@ -89,13 +89,13 @@ public final class ExplainCommand {
                 description = "The value, or the text to add; - reads it from standard input.")
         private String value;
 
-        WriteSubcommand(CommandTable.CommandInfo row) {
+        public WriteSubcommand(CommandInfo row) {
             this.row = row;
         }
 
         @Spec
         void addUsageExample(CommandSpec command) {
-            command.usageMessage().footer("  See where the time goes:", "    kvctl " + row.name() + " city Delhi");
+            command.usageMessage().footer("  See where the time goes:", "    kvctl " + row.fullName() + " city Delhi");
         }
 
         @Override
@@ -107,7 +107,7 @@ public final class ExplainCommand {
     @Command(
             header = "Read a key, and show each step with its time.",
             footer = {"  See where the time goes:", "    kvctl explain get city"})
-    final class ReadSubcommand implements Callable<Integer> {
+    public final class ReadSubcommand implements Callable<Integer> {
         @Parameters(paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
         private String key;
 

@@ -12,6 +12,8 @@ import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.ClusterEffect;
+import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.ui.lesson.LessonCluster;
@@ -65,7 +67,7 @@ final class WebCommandRunner {
         try (Shell shell = openShell(out, err)) {
             try {
                 String[] args = parseCommandLine(text);
-                isReadCommand = CommandTable.lookup(args).effect() == CommandTable.ClusterEffect.READS
+                isReadCommand = CommandTable.lookup(args).effect() == ClusterEffect.READS
                         || Arrays.asList(args).contains("--plan");
                 code = commands.withShell(shell).run(args);
             } catch (UserException e) {
@@ -102,7 +104,7 @@ final class WebCommandRunner {
             // The web UI displays commands with the "-c CLUSTER" prefix, so accept it.
             args = Arrays.copyOfRange(args, 2, args.length);
         }
-        CommandTable.CommandInfo command = CommandTable.lookup(args);
+        CommandInfo command = CommandTable.lookup(args);
         if (command == null || !(command.isAllowedInWebUi() || isShardsViewCommand(args))) {
             throw UserException.usage(
                     "The web UI runs commands such as put, get, kill, pause, cut and heal; run others in a terminal.",

@@ -29,7 +29,7 @@ import picocli.CommandLine.Parameters;
             "  Compare all saved results:",
             "    kvctl bench compare *.json -o csv"
         })
-final class BenchCompareCommand implements Callable<Integer> {
+public final class BenchCompareCommand implements Callable<Integer> {
     private static final String OUTPUT_KIND = "bench-compare";
 
     private static final Set<String> NUMERIC_SETTINGS = Set.of(
@@ -56,7 +56,7 @@ final class BenchCompareCommand implements Callable<Integer> {
     @Parameters(paramLabel = "FILE", arity = "0..*", description = "Two or more saved results.")
     private @Nullable List<Path> files;
 
-    BenchCompareCommand(Shell shell) {
+    public BenchCompareCommand(Shell shell) {
         this.shell = shell;
     }
 

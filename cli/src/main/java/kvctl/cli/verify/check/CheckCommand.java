@@ -475,7 +475,7 @@ public final class CheckCommand implements Callable<Integer> {
                 "  Check transactions and keys with a TTL:",
                 "    kvctl check run --txn --nemesis kill,move"
             })
-    final class RunSubcommand implements Callable<Integer> {
+    public final class RunSubcommand implements Callable<Integer> {
         @Option(
                 names = "--for",
                 paramLabel = "TIME",
@@ -530,7 +530,7 @@ public final class CheckCommand implements Callable<Integer> {
             name = "start",
             header = "Start a workload in the background.",
             footer = {"  Start it (in the REPL or in a script):", "    check start --clients 8"})
-    final class StartSubcommand implements Callable<Integer> {
+    public final class StartSubcommand implements Callable<Integer> {
         @Option(
                 names = "--nemesis",
                 paramLabel = "FAULTS",
@@ -562,7 +562,7 @@ public final class CheckCommand implements Callable<Integer> {
             name = "status",
             header = "Show the progress of the background workload.",
             footer = {"  Show the progress:", "    check status"})
-    final class StatusSubcommand implements Callable<Integer> {
+    public final class StatusSubcommand implements Callable<Integer> {
         @Override
         public Integer call() {
             shell.console().println(requireBackgroundRun().formatProgress());
@@ -575,7 +575,7 @@ public final class CheckCommand implements Callable<Integer> {
             name = "stop",
             header = "Stop the background workload and check its history.",
             footer = {"  Stop the workload and check it:", "    check stop"})
-    final class StopSubcommand implements Callable<Integer> {
+    public final class StopSubcommand implements Callable<Integer> {
         @Override
         public Integer call() throws Exception {
             ConsistencyCheckRun check = requireBackgroundRun();

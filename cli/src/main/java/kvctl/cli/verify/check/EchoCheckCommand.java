@@ -26,12 +26,12 @@ import picocli.CommandLine.Command;
         header = "Check that every node of your own program answers Maelstrom's echo.",
         description = "%nEach node gets 100 messages, one after the other. Exit codes: 0 if all came back, 11 if not.",
         footer = {"  Check the first exercise of a course:", "    kvctl check echo"})
-final class EchoCheckCommand implements Callable<Integer> {
+public final class EchoCheckCommand implements Callable<Integer> {
     private static final int MESSAGES_PER_NODE = 100;
 
     private final Shell shell;
 
-    EchoCheckCommand(Shell shell) {
+    public EchoCheckCommand(Shell shell) {
         this.shell = shell;
     }
 

@@ -105,7 +105,7 @@ public final class NemesisCommand {
             name = "run",
             header = "Inject faults for a while; all are removed at the end or on Ctrl-C.",
             footer = {"  Inject faults for 30 seconds:", "    kvctl nemesis run --for 30s"})
-    final class RunSubcommand implements Callable<Integer> {
+    public final class RunSubcommand implements Callable<Integer> {
         @Mixin
         private final Options options = new Options();
 
@@ -145,7 +145,7 @@ public final class NemesisCommand {
             name = "start",
             header = "Start injecting faults in the background.",
             footer = {"  Start it (in the REPL or in a script):", "    nemesis start --faults kill"})
-    final class StartSubcommand implements Callable<Integer> {
+    public final class StartSubcommand implements Callable<Integer> {
         @Mixin
         private final Options options = new Options();
 
@@ -164,7 +164,7 @@ public final class NemesisCommand {
             name = "stop",
             header = "Stop the nemesis and remove all faults.",
             footer = {"  Stop it:", "    nemesis stop"})
-    final class StopSubcommand implements Callable<Integer> {
+    public final class StopSubcommand implements Callable<Integer> {
         @Override
         public Integer call() {
             if (backgroundNemesis == null) {
