@@ -20,14 +20,19 @@ find_missing_test_programs() {
   fi
 }
 
-# Prints Maven's output. For the short set, prints only a line for each module.
+# Prints Maven's output. For the short set, prints only a line for each module, and for every 20 test classes.
 show_progress() {
+  classes=0
   while IFS= read -r line; do
     case $tests$line in
       ci* | soak*) printf '%s\n' "$line" ;;
       *'] Building kvctl '[a-z]*)
         module=${line#*Building kvctl }
         info "building and testing ${module%% *}"
+        ;;
+      *'] Tests run: '*' -- in '*)
+        classes=$((classes + 1))
+        [ $((classes % 20)) -ne 0 ] || info "$classes test classes have run; the last one was ${line##*.}"
         ;;
     esac
   done

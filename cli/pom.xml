@@ -47,8 +47,8 @@
       <artifactId>HdrHistogram</artifactId>
     </dependency>
     <dependency>
-      <!-- TeaVM's Java class library, which brings its plugin API, and its JavaScript interop API. They are needed only
-           to compile the in-browser simulator. -->
+      <!-- TeaVM's Java class library, which brings its plugin API, its compiler and its JavaScript interop API.
+           They are needed only to compile the in-browser simulator. -->
       <groupId>org.teavm</groupId>
       <artifactId>teavm-classlib</artifactId>
       <version>${teavm.version}</version>
@@ -56,65 +56,14 @@
     </dependency>
     <dependency>
       <groupId>org.teavm</groupId>
-      <artifactId>teavm-jso</artifactId>
+      <artifactId>teavm-tooling</artifactId>
+      <version>${teavm.version}</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>kvctl</groupId>
-      <artifactId>raft</artifactId>
-      <version>${project.version}</version>
-      <type>test-jar</type>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>kvctl</groupId>
-      <artifactId>node</artifactId>
-      <version>${project.version}</version>
-      <type>test-jar</type>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>kvctl</groupId>
-      <artifactId>node-sim</artifactId>
-      <version>${project.version}</version>
-      <type>test-jar</type>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <!-- The tests of the JUnit extension run test classes, some of which fail on purpose. -->
-      <groupId>org.junit.platform</groupId>
-      <artifactId>junit-platform-launcher</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>com.tngtech.archunit</groupId>
-      <artifactId>archunit-junit5</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.kubernetes</groupId>
-      <artifactId>client-java-api</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>com.google.jimfs</groupId>
-      <artifactId>jimfs</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>redis.clients</groupId>
-      <artifactId>jedis</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.lettuce</groupId>
-      <artifactId>lettuce-core</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>com.deque.html.axe-core</groupId>
-      <artifactId>playwright</artifactId>
-      <scope>test</scope>
+      <groupId>org.teavm</groupId>
+      <artifactId>teavm-jso</artifactId>
+      <scope>provided</scope>
     </dependency>
   </dependencies>
 
@@ -138,29 +87,6 @@
           <!-- This order ends with the simulated tests, which keep both CPUs busy. -->
           <runOrder>alphabetical</runOrder>
         </configuration>
-      </plugin>
-      <plugin>
-        <!-- Only this module uses the plugin, so .mvn/jvm.config silences the warning that it is not thread-safe. -->
-        <groupId>org.teavm</groupId>
-        <artifactId>teavm-maven-plugin</artifactId>
-        <version>${teavm.version}</version>
-        <executions>
-          <execution>
-            <!-- Unit tests do not need the in-browser simulator, so `mvn test` does not wait for it. -->
-            <phase>prepare-package</phase>
-            <goals>
-              <goal>compile</goal>
-            </goals>
-            <configuration>
-              <mainClass>kvctl.cli.ui.browser.BrowserMain</mainClass>
-              <targetDirectory>${project.build.directory}/browser</targetDirectory>
-              <targetFileName>core.js</targetFileName>
-              <jsModuleType>ES2015</jsModuleType>
-              <minifying>true</minifying>
-              <optimizationLevel>SIMPLE</optimizationLevel>
-            </configuration>
-          </execution>
-        </executions>
       </plugin>
       <plugin>
         <artifactId>maven-shade-plugin</artifactId>
@@ -275,7 +201,8 @@
         </dependencies>
         <executions>
           <execution>
-            <!-- Bundles the in-browser simulator into a single HTML file, which is also included in the jar. -->
+            <!-- Compiles the in-browser simulator and bundles it into a single HTML file, which is also included in the
+                 jar. Unit tests do not need it, so `mvn test` does not wait for it. -->
             <id>page</id>
             <phase>prepare-package</phase>
             <goals>
@@ -283,6 +210,21 @@
             </goals>
             <configuration>
               <target>
+                <exec executable="${java.home}/bin/java" dir="${project.basedir}" outputproperty="teavm.output"
+                      resultproperty="teavm.result">
+                  <arg line="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms768m -cp"/>
+                  <arg pathref="maven.compile.classpath"/>
+                  <arg file="${project.basedir}/src/main/browser/BrowserCompiler.java"/>
+                  <arg file="${project.build.outputDirectory}"/>
+                  <arg file="${project.build.directory}/browser/core.js"/>
+                </exec>
+                <fail message="${teavm.output}">
+                  <condition>
+                    <not>
+                      <equals arg1="${teavm.result}" arg2="0"/>
+                    </not>
+                  </condition>
+                </fail>
                 <exec executable="${java.home}/bin/java" dir="${project.basedir}" failonerror="true">
                   <arg value="-XX:TieredStopAtLevel=1"/>
                   <arg file="${project.basedir}/src/main/browser/OneFile.java"/>
@@ -432,6 +374,74 @@
     </plugins>
   </build>
   <profiles>
+    <profile>
+      <!-- An install compiles no tests, so it has no test jars and downloads no test libraries. -->
+      <id>tests</id>
+      <activation>
+        <property>
+          <name>!maven.test.skip</name>
+        </property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>kvctl</groupId>
+          <artifactId>raft</artifactId>
+          <version>${project.version}</version>
+          <type>test-jar</type>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>kvctl</groupId>
+          <artifactId>node</artifactId>
+          <version>${project.version}</version>
+          <type>test-jar</type>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>kvctl</groupId>
+          <artifactId>node-sim</artifactId>
+          <version>${project.version}</version>
+          <type>test-jar</type>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <!-- The tests of the JUnit extension run test classes, some of which fail on purpose. -->
+          <groupId>org.junit.platform</groupId>
+          <artifactId>junit-platform-launcher</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>com.tngtech.archunit</groupId>
+          <artifactId>archunit-junit5</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>io.kubernetes</groupId>
+          <artifactId>client-java-api</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>com.google.jimfs</groupId>
+          <artifactId>jimfs</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>redis.clients</groupId>
+          <artifactId>jedis</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>io.lettuce</groupId>
+          <artifactId>lettuce-core</artifactId>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>com.deque.html.axe-core</groupId>
+          <artifactId>playwright</artifactId>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
     <profile>
       <!-- Run with `mvn -Pfuzz -pl cli process-test-classes -Dfuzz=Frame`; see node/docs/test-reference.md. The fuzz
            targets are plain methods, so only this profile depends on Jazzer. -->

@@ -31,13 +31,6 @@
       <groupId>org.jetbrains.xodus</groupId>
       <artifactId>xodus-environment</artifactId>
     </dependency>
-    <dependency>
-      <groupId>kvctl</groupId>
-      <artifactId>raft</artifactId>
-      <version>${project.version}</version>
-      <type>test-jar</type>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
 
   <build>
@@ -67,4 +60,25 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <!-- An install compiles no tests, so it has no test jars and downloads no test libraries. -->
+      <id>tests</id>
+      <activation>
+        <property>
+          <name>!maven.test.skip</name>
+        </property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>kvctl</groupId>
+          <artifactId>raft</artifactId>
+          <version>${project.version}</version>
+          <type>test-jar</type>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

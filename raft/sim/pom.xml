@@ -19,13 +19,6 @@
       <groupId>kvctl</groupId>
       <artifactId>raft</artifactId>
     </dependency>
-    <dependency>
-      <groupId>kvctl</groupId>
-      <artifactId>raft</artifactId>
-      <version>${project.version}</version>
-      <type>test-jar</type>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
 
   <build>
@@ -51,6 +44,24 @@
   </build>
 
   <profiles>
+    <profile>
+      <!-- An install compiles no tests, so it has no test jars and downloads no test libraries. -->
+      <id>tests</id>
+      <activation>
+        <property>
+          <name>!maven.test.skip</name>
+        </property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>kvctl</groupId>
+          <artifactId>raft</artifactId>
+          <version>${project.version}</version>
+          <type>test-jar</type>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
     <profile>
       <!-- The C2 compiler pays off with thousands of seeds. With the default number of seeds it doubles the CPU
            time. -->

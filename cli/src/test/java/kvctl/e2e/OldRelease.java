@@ -3,6 +3,7 @@ package kvctl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,14 +40,24 @@ final class OldRelease {
         if (!Files.exists(command)) {
             String archive = "git -C \"$0\" archive -o \"$PWD/sources.tar\" " + commit;
             assumeTrue(runShell(directory, archive) == 0, "the sources have no history with " + commit);
-            assertThat(runShell(
-                            directory,
-                            "tar -xf sources.tar --exclude '*/src/test/*'"
-                                    + " && mvn -B -q -DskipTests -Dmaven.javadoc.skip package -pl cli -am"))
+            assertThat(runShell(directory, "tar -xf sources.tar --exclude '*/src/test/*'"))
+                    .isZero();
+            omitStandalonePage(directory);
+            assertThat(runShell(directory, "mvn -B -q -DskipTests -Dmaven.javadoc.skip package -pl cli -am"))
                     .as("see %s/log", directory)
                     .isZero();
         }
         return command;
+    }
+
+    /** Replaces the page's entry point with an empty one. No test opens that page, which takes long to compile. */
+    private static void omitStandalonePage(Path directory) throws IOException {
+        Path main = directory.resolve("cli/src/main/java/kvctl/cli/ui/browser/BrowserMain.java");
+        if (Files.exists(main)) {
+            Files.writeString(
+                    main,
+                    "package kvctl.cli.ui.browser; public class BrowserMain { public static void main(String[] a) {} }");
+        }
     }
 
     private static int runShell(Path directory, String line) throws Exception {
