@@ -1,6 +1,7 @@
 import com.sun.source.tree.AnnotationTree;
 import com.sun.source.tree.ClassTree;
 import com.sun.source.tree.CompilationUnitTree;
+import com.sun.source.tree.ConditionalExpressionTree;
 import com.sun.source.tree.ExpressionTree;
 import com.sun.source.tree.LineMap;
 import com.sun.source.tree.LiteralTree;
@@ -14,9 +15,12 @@ import com.sun.source.util.SourcePositions;
 import com.sun.source.util.TreeScanner;
 import com.sun.source.util.Trees;
 import java.io.IOException;
+import java.io.StringReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Properties;
 import java.util.Set;
 import java.util.stream.Stream;
 import javax.tools.JavaCompiler;
@@ -27,6 +31,8 @@ import javax.tools.ToolProvider;
  * Size check that the build runs from source. It fails the build for methods and parameter lists that are too long, and prints a
  * warning for long files. A record's constructors may have any number of parameters, because a released record that
  * gains a component must keep its old constructor.
+ *
+ * <p>It also rejects a conditional expression inside another one, except for those that {@link #BASELINE} counts.
  */
 final class Sizes extends TreeScanner<Void, Void> {
     private static final int MAX_FILE_LINES = 600;
@@ -37,9 +43,14 @@ final class Sizes extends TreeScanner<Void, Void> {
     private static final Set<String> SUPPRESSIBLE_WARNINGS =
             Set.of("unchecked", "rawtypes", "deprecation", "removal", "try", "this-escape");
 
+    /** Lists the files that had nested conditional expressions before the check existed, with their number. */
+    private static final Path BASELINE = Path.of(".ci/nested-conditionals.properties");
+
     private final CompilationUnitTree file;
     private final SourcePositions positions;
     private final LineMap lines;
+    private final List<Tree> nestedConditionals = new ArrayList<>();
+    private int conditionalDepth;
     private int violations;
     private boolean isInRecord;
 
@@ -51,6 +62,8 @@ final class Sizes extends TreeScanner<Void, Void> {
 
     public static void main(String[] args) throws IOException {
         JavaCompiler compiler = ToolProvider.getSystemJavaCompiler();
+        Properties baseline = new Properties();
+        baseline.load(new StringReader(Files.readString(BASELINE)));
         int violations = 0;
         try (StandardJavaFileManager files = compiler.getStandardFileManager(null, null, null)) {
             JavacTask task = (JavacTask) compiler.getTask(
@@ -63,6 +76,7 @@ final class Sizes extends TreeScanner<Void, Void> {
                             + " lines; check that it still has a single responsibility");
                 }
                 sizes.scan(file, null);
+                sizes.checkNestedConditionals(baseline);
                 violations += sizes.violations;
             }
         }
@@ -108,6 +122,27 @@ final class Sizes extends TreeScanner<Void, Void> {
                 && statements.get(0) instanceof ReturnTree result
                 && result.getExpression() instanceof SwitchExpressionTree table
                 && table.getCases().stream().allMatch(row -> row.getBody() instanceof ExpressionTree);
+    }
+
+    @Override
+    public Void visitConditionalExpression(ConditionalExpressionTree conditional, Void unused) {
+        if (conditionalDepth > 0) {
+            nestedConditionals.add(conditional);
+        }
+        conditionalDepth++;
+        super.visitConditionalExpression(conditional, unused);
+        conditionalDepth--;
+        return null;
+    }
+
+    private void checkNestedConditionals(Properties baseline) {
+        String name = Path.of(file.getSourceFile().getName()).getFileName().toString();
+        int allowed = Integer.parseInt(baseline.getProperty(name, "0"));
+        if (nestedConditionals.size() > allowed) {
+            String message = "a nested conditional expression, of which this file may have " + allowed
+                    + "; use guard clauses or a switch";
+            nestedConditionals.forEach(conditional -> reportViolation(conditional, message));
+        }
     }
 
     @Override
