@@ -17,6 +17,7 @@ import kvctl.node.controller.MigrationAmendment;
 import kvctl.node.flow.BackgroundBudget;
 import kvctl.node.flow.CopyPacer;
 import kvctl.node.kv.KvStateMachine;
+import kvctl.node.kv.ShardState;
 import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.kv.command.MigrationCommand;
 import kvctl.node.kv.command.ShardChunk;
@@ -36,13 +37,13 @@ import kvctl.storage.common.StorageIdentity;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests the time and the memory that migration costs a node with one group. */
+/** Tests the steps of migration on a node with one group, and the time and the memory that they cost. */
 class ShardMigratorTest {
     private static final int SHARDS = 4_096;
     private static final int GROUP = 1;
     private static final int ITERATIONS = 2_000;
 
-    private final ShardMap map =
+    private ShardMap map =
             ControllerFixture.createInitialMap(SHARDS, List.of(new Configuration.Group(GROUP, "g1", List.of(1), 1)));
     private final Storage storage =
             Storage.openSimulated(new MemoryDisk(), new StorageIdentity("id", "n1", 1), 1, StorageConfig.DEFAULT);
@@ -155,6 +156,91 @@ class ShardMigratorTest {
             runIteration();
         }
         return raft.logBytes();
+    }
+
+    @Test
+    void stepIsRepeatedOnlyAfterItsRetryDelay() {
+        MigrationProposalTracker proposals = new MigrationProposalTracker(raft, MigrationLimits.DEFAULT);
+        MigrationProposalTracker.StepId step = new MigrationProposalTracker.StepId(GROUP, 0, 2);
+
+        assertThat(proposals.tryStartStep(step)).isTrue();
+        proposals.setCurrentTime(MigrationProposalTracker.RETRY_DELAY_MS - 1);
+        assertThat(proposals.tryStartStep(step)).isFalse();
+        assertThat(proposals.nextWakeUpMs()).isEqualTo(MigrationProposalTracker.RETRY_DELAY_MS);
+        proposals.setCurrentTime(MigrationProposalTracker.RETRY_DELAY_MS);
+        assertThat(proposals.tryStartStep(step)).isTrue();
+    }
+
+    @Test
+    void deletionIsNotRepeatedWhileItIsInFlight() {
+        MigrationProposalTracker proposals = new MigrationProposalTracker(raft, MigrationLimits.DEFAULT);
+        long before = lastLogIndex();
+        for (int i = 1; i <= 3; i++) {
+            proposals.setCurrentTime(i * 10 * MigrationProposalTracker.RETRY_DELAY_MS);
+            proposals.expireRetryDelays();
+            proposals.proposeDeletion(GROUP, MigrationCommand.encodeDropCommand(0, 2), new BackgroundBudget(() -> 0));
+        }
+        assertThat(lastLogIndex()).isEqualTo(before + 1);
+    }
+
+    @Test
+    void sourceStartsNoCopyWhileMigrationsArePaused() {
+        long number = map.number() + 1;
+        ControlMessage pull = new ControlMessage.ShardChunkRequest(0, number, GROUP, 2, 1, new byte[0]);
+
+        publishMap(number, GROUP, new ShardMap.Steering(true, 0));
+        migrator.handleMessage(1, pull, nowMs);
+        assertThat(statusAfterIterations()).isEqualTo(ShardState.Status.SERVING);
+
+        publishMap(number, GROUP, ShardMap.Steering.FREE);
+        migrator.handleMessage(1, pull, nowMs);
+        assertThat(statusAfterIterations()).isEqualTo(ShardState.Status.COPYING);
+    }
+
+    /** An older map may name another owner from before the shard came to this group. */
+    @Test
+    void G9_frozenShardIsDeletedOnlyOnceAMapOfItsMigrationNamesAnotherOwner() {
+        long number = map.number() + 2;
+        freezeFirstShard(number);
+
+        publishMap(number - 1, 2, ShardMap.Steering.FREE);
+        assertThat(statusAfterIterations()).isEqualTo(ShardState.Status.FROZEN);
+        publishMap(number, GROUP, ShardMap.Steering.FREE);
+        assertThat(statusAfterIterations()).isEqualTo(ShardState.Status.FROZEN);
+        publishMap(number, 2, ShardMap.Steering.FREE);
+        assertThat(statusAfterIterations()).isEqualTo(ShardState.Status.GONE);
+    }
+
+    /** A new leader may apply a step long after it saw the shard map. */
+    @Test
+    void shardThatIsFrozenAfterTheMapChangedIsStillDeleted() {
+        long number = map.number() + 1;
+        publishMap(number, 2, ShardMap.Steering.FREE);
+        assertThat(statusAfterIterations()).isEqualTo(ShardState.Status.SERVING);
+
+        freezeFirstShard(number);
+        assertThat(statusAfterIterations()).isEqualTo(ShardState.Status.GONE);
+    }
+
+    private void freezeFirstShard(long number) {
+        raft.propose(GROUP, MigrationCommand.encodeCopyCommand(0, number, 2), CompletionCallback.IGNORE);
+        raft.propose(GROUP, MigrationCommand.encodeFreezeCommand(0, number), CompletionCallback.IGNORE);
+    }
+
+    private void publishMap(long number, int firstShardGroupId, ShardMap.Steering steering) {
+        int[] shardGroups = map.shardGroups().clone();
+        shardGroups[0] = firstShardGroupId;
+        map = new ShardMap(
+                map.revision() + 1, number, "id", shardGroups, map.movingTo(), map.groups(), map.nodes(), steering);
+    }
+
+    private ShardState.Status statusAfterIterations() {
+        IntStream.range(0, 20).forEach(i -> runIteration());
+        return machines.get(GROUP).shardState(0).status();
+    }
+
+    private long lastLogIndex() {
+        return raft.replicaStatus(GROUP).lastLogIndex();
     }
 
     /** A target that has not begun the migration may still do so, so its source must stay frozen. */

@@ -103,6 +103,58 @@ final class WriteAheadLogTest implements WriteAheadLog.ReplayListener {
         assertThat(replayed).containsExactly(new LogStart(2, 1), new LogStart(3, 1), new LogStart(3, 1));
     }
 
+    /** Only the next batch records that a segment was released, and a crash may tear that batch. */
+    @Test
+    void releasedFileIsNotReusedBeforeTheReleaseIsDurable() {
+        for (long index = 1; index <= 3; index++) {
+            write(index);
+            wal.rollSegment();
+        }
+        // The spare file takes the next segment, so that only released files could take the one after it.
+        wal.releaseSegmentsBefore(wal.currentSegment(), 1);
+        wal.rollSegment();
+        wal.rollSegment();
+        write(4);
+        files.corruptRecentWrite(0);
+
+        assertThat(recover(SALT)).isTrue();
+        assertThat(replayed).containsExactly(1L, 2L, 3L);
+    }
+
+    @Test
+    void oldBatchesInARecycledFileAreNotReplayed() {
+        write(1);
+        write(2);
+        write(3);
+        for (long index = 4; index <= 8; index++) {
+            wal.rollSegment();
+            write(index);
+            wal.releaseSegmentsBefore(wal.currentSegment(), 1);
+        }
+        assertThat(files.fileCount()).as("files for six segments").isLessThan(6);
+
+        assertThat(recover(SALT)).isTrue();
+        assertThat(replayed).doesNotContain(1L, 2L, 3L).endsWith(7L, 8L);
+    }
+
+    @Test
+    void appliedSegmentIsRetainedForLaggingFollowers() {
+        write(1);
+        wal.rollSegment();
+        write(2);
+        wal.releaseSegmentsBefore(wal.currentSegment(), 1);
+
+        assertThat(wal.readEntries(GROUP, 1)).extracting(Entry::index).containsExactly(1L, 2L);
+    }
+
+    @Test
+    void emptyLogStartsAfterThePositionThatTheTablesHaveSeen() {
+        WriteAheadLog reopened = new WriteAheadLog(files, SALT, Runnable::run);
+        reopened.recover(this, 10L * SEGMENT_BYTES + 5);
+
+        assertThat(reopened.durablePosition()).isGreaterThan(10L * SEGMENT_BYTES + 5);
+    }
+
     @Test
     void idleLogWritesNothing() {
         write(1);
