@@ -26,6 +26,7 @@
             <configuration>
               <includes>
                 <include>kvctl/TestSet*</include>
+                <include>kvctl/GeneratedFiles.class</include>
                 <include>kvctl/GoldenFiles*</include>
                 <include>kvctl/raft/TestLimits*</include>
                 <include>kvctl/sim/SeedRange*</include>

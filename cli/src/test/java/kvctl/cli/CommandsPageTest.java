@@ -1,9 +1,6 @@
 package kvctl.cli;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -11,6 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
+import kvctl.GeneratedFiles;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.HelpPrinter;
@@ -32,7 +30,6 @@ import picocli.CommandLine.Model.PositionalParamSpec;
  */
 final class CommandsPageTest {
     private static final Path PAGE = Path.of("docs/commands.md");
-    private static final String REGENERATE_PROPERTY = "kvctl.rewrite";
 
     private final StringBuilder page = new StringBuilder();
     private final Map<String, String> firstCommandByDescription = new HashMap<>();
@@ -40,14 +37,7 @@ final class CommandsPageTest {
     @Test
     void commandReferenceMatchesHelpTexts() throws IOException {
         generatePage();
-        if (Boolean.getBoolean(REGENERATE_PROPERTY)) {
-            Files.writeString(PAGE, page);
-        }
-        assertThat(Files.readString(PAGE))
-                .as("cli/docs/commands.md is generated from the help texts of the commands. To regenerate it:\nmvn"
-                        + " -pl cli -am test -Dtest=CommandsPageTest -Dsurefire.failIfNoSpecifiedTests=false -D"
-                        + REGENERATE_PROPERTY + "=true\n")
-                .isEqualTo(page.toString());
+        GeneratedFiles.assertUpToDate(PAGE, page.toString(), "cli CommandsPageTest");
     }
 
     private void generatePage() {

@@ -2,7 +2,6 @@ package kvctl.node.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -12,6 +11,7 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import kvctl.GeneratedFiles;
 import kvctl.node.loop.NodeMetrics;
 import kvctl.node.server.HostMonitor;
 import kvctl.protocol.BuildInfo;
@@ -100,12 +100,7 @@ final class PrometheusFormatterTest {
     @Test
     void outputMatchesGoldenFile() throws Exception {
         Path golden = Path.of("src/test/resources/kvctl/node/http/metrics.txt");
-        if (Boolean.getBoolean("kvctl.rewrite")) {
-            Files.writeString(golden, formatExampleMetrics());
-        }
-        assertThat(formatExampleMetrics())
-                .as("-Dkvctl.rewrite=true regenerates the golden file")
-                .isEqualTo(Files.readString(golden));
+        GeneratedFiles.assertUpToDate(golden, formatExampleMetrics(), "node PrometheusFormatterTest");
     }
 
     @Test

@@ -22,7 +22,8 @@ final class RollbackCheckTest {
         assertThat(describe(14, 14)).isEqualTo("The data needs release 10 (a79a1d0e) or later.");
         assertThat(describe(99, 99))
                 .isEqualTo(
-                        "The data needs a later release than " + Release.ALL.size() + " (%s), with protocol version 99.",
+                        "The data needs a later release than " + Release.ALL.size()
+                                + " (%s), with protocol version 99.",
                         Release.previous().commit());
     }
 
