@@ -230,6 +230,24 @@ final class LessonIT {
     }
 
     @Test
+    void outputOfCommandsOnTemporaryClusterFitsTheTerminal(@TempDir Path temp) throws Exception {
+        Path file = Files.writeString(temp.resolve("mine.lesson"), "== mine: Mine\nText\n$ kill {one}\n");
+        try (PseudoTerminal terminal = new PseudoTerminal()) {
+            KvctlRunner.RunningCommand lesson =
+                    terminal.startCommand(new KvctlRunner(temp.resolve("home")), 40, "lesson", file.toString());
+            try {
+                String output = terminal.awaitOutput("Enter:");
+                assertThat(output).contains("Reads and writes");
+                assertThat(output.lines()).allMatch(line -> line.length() <= 40);
+                terminal.enter("q");
+                lesson.awaitExit();
+            } finally {
+                lesson.process().destroy();
+            }
+        }
+    }
+
+    @Test
     @Tag("soak")
     void authorEditsFileAndStartsOverOnTemporaryCluster(@TempDir Path temp) throws Exception {
         String text = "== mine: Mine\nDraft\n$ kill {one}\n\nText\n$ delay {leader}-{two} fast\n";

@@ -34,6 +34,13 @@ final class PseudoTerminal implements AutoCloseable {
         return kvctl.withHomeAndEnvironment("", prefix, Map.of("TERM", "xterm")).startCommand(args);
     }
 
+    /** Starts a command with the width in its environment, because the launcher asks only a controlling terminal. */
+    KvctlRunner.RunningCommand startCommand(KvctlRunner kvctl, int columns, String... args) throws IOException {
+        List<String> prefix = List.of("sh", "-c", "exec \"$@\" " + redirections(), "sh");
+        return kvctl.withHomeAndEnvironment("", prefix, Map.of("TERM", "xterm", "COLUMNS", "" + columns))
+                .startCommand(args);
+    }
+
     void resize(int columns, int rows) throws IOException {
         pty.setSize(new Size(columns, rows));
     }

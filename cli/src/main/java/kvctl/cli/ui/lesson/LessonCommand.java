@@ -1,6 +1,7 @@
 package kvctl.cli.ui.lesson;
 
 import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Iterator;
@@ -104,7 +105,9 @@ public final class LessonCommand implements Callable<Integer> {
             }
         };
         OutputStream nowhere = OutputStream.nullOutputStream();
-        Console console = Console.withCapturedOutput(nowhere, errors, lecture.environment());
+        Console.TtyFlags ttyFlags =
+                new Console.TtyFlags(false, false, shell.console().isStderrTty());
+        Console console = new Console(InputStream.nullInputStream(), nowhere, errors, ttyFlags, lecture.environment());
         console.redirectOutput(
                 new Console.OutputDestination(nowhere, shell.console().isStdoutTty()));
         console.setTerminalSize(shell.console().width(), shell.console().height());
