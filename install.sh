@@ -219,7 +219,7 @@ built=cli/target/kvctl
 is_current() { [ -e "$1" ] && [ -z "$(find pom.xml .mvn ./*/pom.xml ./*/src ./*/*/pom.xml ./*/*/src -newer "$1" | head -n 1)" ]; }
 if ! is_current $built; then
   info "building (the first build downloads dependencies and may take a few minutes)"
-  mvn -B -q -Dmaven.test.skip -Dmaven.javadoc.skip -Dmaven.source.skip package -pl '!cli/testkit' || fail "the build failed, see above"
+  mvn -B -q -Dmaven.test.skip -Dmaven.javadoc.skip package -pl '!cli/testkit' || fail "the build failed, see above"
 fi
 
 bin=$prefix/bin
