@@ -78,6 +78,10 @@ final class FollowerProgress {
 
     /** True until the follower has been sent all committed entries in its present mode. */
     private boolean isCatchingUp = true;
+
+    /** True once the follower has acknowledged further entries in its present mode. */
+    private boolean hasAdvanced;
+
     /** The heartbeat round in which the leader last sent this follower a probing AppendEntries or a snapshot chunk. */
     long requestRound;
 
@@ -136,6 +140,14 @@ final class FollowerProgress {
         return isCatchingUp;
     }
 
+    /**
+     * Returns whether the follower has stored a piece of the entries or the snapshot that it is being sent. Until then,
+     * nothing shows that pieces reach it, so they must not slow the writers (HAZARDS A15).
+     */
+    boolean hasStoredPiece() {
+        return hasAdvanced || transferOffset > 0;
+    }
+
     long inflightBytes() {
         return inflightBytes;
     }
@@ -151,6 +163,7 @@ final class FollowerProgress {
      * there.
      */
     void updateMatchIndex(long index) {
+        hasAdvanced |= index > matchIndex;
         matchIndex = Math.max(matchIndex, index);
         nextIndex = Math.max(nextIndex, matchIndex + 1);
         while (!inflight.isEmpty() && inflight.peek().lastIndex() <= matchIndex) {
@@ -214,6 +227,7 @@ final class FollowerProgress {
     private void resetToMode(ReplicationMode newMode) {
         mode = newMode;
         isCatchingUp = true;
+        hasAdvanced = false;
         awaitingReply = false;
         inflight.clear();
         inflightBytes = 0;

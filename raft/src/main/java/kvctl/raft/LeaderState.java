@@ -281,10 +281,6 @@ final class LeaderState {
         appendedBytes += entry.sizeBytes();
     }
 
-    long appendedBytes() {
-        return appendedBytes;
-    }
-
     /** Returns the size of the new entries on their way to a follower, or 0 if it does not respond or is catching up. */
     long newEntryBytesInFlightTo(int nodeId, long nowMs) {
         FollowerProgress progress = progressOf(nodeId);
@@ -419,8 +415,14 @@ final class LeaderState {
         }
         AppendEntries piece = createAppendEntries(index, commitIndex, pieceBytes);
         outbox.chargePiece(progress.nodeId, piece.payloadBytes());
-        outbox.onCopyProgress(groupId, progress.nodeId, piece.payloadBytes(), appendedBytes);
+        reportCopyProgress(progress.nodeId, piece.payloadBytes(), outbox);
         return piece;
+    }
+
+    void reportCopyProgress(int to, long sentBytes, Outbox outbox) {
+        if (progressOf(to).hasStoredPiece()) {
+            outbox.onCopyProgress(groupId, to, sentBytes, appendedBytes);
+        }
     }
 
     /**

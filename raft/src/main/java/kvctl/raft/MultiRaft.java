@@ -492,11 +492,7 @@ public final class MultiRaft {
             if (chunk != null) {
                 outbox.chargePiece(to, chunk.payloadBytes());
                 outbox.send(replica.groupId, to, chunk);
-                outbox.onCopyProgress(
-                        replica.groupId,
-                        to,
-                        chunk.payloadBytes(),
-                        replica.raft.leaderState().appendedBytes());
+                replica.raft.leaderState().reportCopyProgress(to, chunk.payloadBytes(), outbox);
             }
         }
     }

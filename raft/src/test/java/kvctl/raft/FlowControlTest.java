@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import kvctl.raft.Message.AppendEntries;
+import kvctl.raft.Message.AppendEntriesReply;
 import kvctl.raft.Message.InstallSnapshot;
 import kvctl.raft.RaftStore.WritePressure;
 import org.junit.jupiter.api.BeforeEach;
@@ -74,6 +75,25 @@ class FlowControlTest {
         }
 
         assertThat(node.status().firstLogIndex()).isGreaterThan(2);
+    }
+
+    /** With a wrong MTU, a follower answers each probe and loses all entries. Slowing the writers would not help it. */
+    @Test
+    void A15_copyIsReportedOnlyOnceTheFollowerHasStoredAPiece() {
+        electAndReplicate();
+        node.maxPieceBytes = COMMAND_BYTES / 2;
+        for (int i = 0; i < 5; i++) {
+            assertThat(proposeAndCommit()).isTrue();
+        }
+        long round = node.lastHeartbeatRound();
+        node.receive(3, new AppendEntriesReply(node.status().currentTerm(), false, 1, 1, 1, round, true, 0));
+
+        assertThat(messagesOfType(AppendEntries.class, node.receiveFollowerAck(3, 1)))
+                .anyMatch(append -> !append.entries().isEmpty());
+        assertThat(node.copyProgressReports).isZero();
+
+        node.receiveFollowerAck(3, 2);
+        assertThat(node.copyProgressReports).isPositive();
     }
 
     @Test

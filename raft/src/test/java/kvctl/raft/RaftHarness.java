@@ -186,6 +186,9 @@ final class RaftHarness implements Outbox, RaftStore {
     Members snapshotMembers;
     long maxLogBytes = SharedLogMemory.UNLIMITED;
     long outboxCapacityBytes = Long.MAX_VALUE;
+
+    int maxPieceBytes = Integer.MAX_VALUE;
+    int copyProgressReports;
     WritePressure writePressure = WritePressure.LOW;
     boolean failsToSave;
     boolean recovered;
@@ -493,6 +496,16 @@ final class RaftHarness implements Outbox, RaftStore {
     public void send(int groupId, int to, Message message) {
         sent.add(new SentMessage(to, message));
         events.add(message);
+    }
+
+    @Override
+    public int pieceBytes(int to, int usualBytes, int maxBytes) {
+        return Math.min(usualBytes, maxPieceBytes);
+    }
+
+    @Override
+    public void onCopyProgress(int groupId, int to, long sentBytes, long appendedBytes) {
+        copyProgressReports++;
     }
 
     @Override
