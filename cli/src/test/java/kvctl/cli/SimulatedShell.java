@@ -18,6 +18,8 @@ import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.cli.ui.lesson.LessonCluster;
+import kvctl.cli.ui.lesson.ShellLessonCluster;
 import kvctl.client.KvClient;
 import kvctl.client.Transport;
 import kvctl.cluster.Cluster;
@@ -129,6 +131,10 @@ public final class SimulatedShell implements AutoCloseable {
 
     public KvClient client() {
         return shell.connection().sendAndAwait(CompletableFuture::completedFuture);
+    }
+
+    public LessonCluster createLessonCluster() {
+        return new ShellLessonCluster(shell, commands);
     }
 
     public SimulatedCluster cluster() {

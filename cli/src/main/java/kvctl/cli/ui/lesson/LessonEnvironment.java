@@ -154,7 +154,7 @@ final class LessonEnvironment {
                 .withFlag("--keys-only")
                 .withOption("--read", "linearizable")
                 .withTsvOutput());
-        return keys.isEmpty() ? List.of() : List.of(keys.split("\n"));
+        return keys.lines().map(row -> row.split("\t", -1)[0]).toList();
     }
 
     /** Runs a command without showing it to the students. Returns its output, or throws its error if it fails. */
