@@ -79,8 +79,10 @@ final class FollowerProgress {
     /** True until the follower has been sent all committed entries in its present mode. */
     private boolean isCatchingUp = true;
 
-    /** True once the follower has acknowledged further entries in its present mode. */
-    private boolean hasAdvanced;
+    /** True if entries were sent since the match index last rose. */
+    private boolean hasSentSinceAdvance;
+
+    private boolean isLosingPieces;
 
     /** The heartbeat round in which the leader last sent this follower a probing AppendEntries or a snapshot chunk. */
     long requestRound;
@@ -141,11 +143,11 @@ final class FollowerProgress {
     }
 
     /**
-     * Returns whether the follower has stored a piece of the entries or the snapshot that it is being sent. Until then,
-     * nothing shows that pieces reach it, so they must not slow the writers (HAZARDS A15).
+     * Returns whether the follower has stored nothing since entries or a snapshot chunk for it were lost. Slowing the
+     * writers does not help such a follower (HAZARDS A15).
      */
-    boolean hasStoredPiece() {
-        return hasAdvanced || transferOffset > 0;
+    boolean isLosingPieces() {
+        return isLosingPieces;
     }
 
     long inflightBytes() {
@@ -153,6 +155,7 @@ final class FollowerProgress {
     }
 
     void onEntriesSent(long lastIndex, long bytes) {
+        hasSentSinceAdvance = true;
         nextIndex = lastIndex + 1;
         inflight.add(new InflightAppend(lastIndex, bytes));
         inflightBytes += bytes;
@@ -163,7 +166,10 @@ final class FollowerProgress {
      * there.
      */
     void updateMatchIndex(long index) {
-        hasAdvanced |= index > matchIndex;
+        if (index > matchIndex) {
+            hasSentSinceAdvance = false;
+            isLosingPieces = false;
+        }
         matchIndex = Math.max(matchIndex, index);
         nextIndex = Math.max(nextIndex, matchIndex + 1);
         while (!inflight.isEmpty() && inflight.peek().lastIndex() <= matchIndex) {
@@ -215,6 +221,7 @@ final class FollowerProgress {
     }
 
     void onSnapshotChunkSent(long nowMs, long round) {
+        isLosingPieces = awaitingReply;
         markAwaitingReply(round);
         chunkSentMs = nowMs;
     }
@@ -227,7 +234,7 @@ final class FollowerProgress {
     private void resetToMode(ReplicationMode newMode) {
         mode = newMode;
         isCatchingUp = true;
-        hasAdvanced = false;
+        isLosingPieces = hasSentSinceAdvance;
         awaitingReply = false;
         inflight.clear();
         inflightBytes = 0;

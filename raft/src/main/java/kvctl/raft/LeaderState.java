@@ -420,7 +420,7 @@ final class LeaderState {
     }
 
     void reportCopyProgress(int to, long sentBytes, Outbox outbox) {
-        if (progressOf(to).hasStoredPiece()) {
+        if (!progressOf(to).isLosingPieces()) {
             outbox.onCopyProgress(groupId, to, sentBytes, appendedBytes);
         }
     }

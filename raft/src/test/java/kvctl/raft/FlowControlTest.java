@@ -79,7 +79,7 @@ class FlowControlTest {
 
     /** With a wrong MTU, a follower answers each probe and loses all entries. Slowing the writers would not help it. */
     @Test
-    void A15_copyIsReportedOnlyOnceTheFollowerHasStoredAPiece() {
+    void A15_copyIsNotReportedWhileTheFollowerLosesItsPieces() {
         electAndReplicate();
         node.maxPieceBytes = COMMAND_BYTES / 2;
         for (int i = 0; i < 5; i++) {
