@@ -8,6 +8,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.Supplier;
 import kvctl.cli.core.output.OutputFormat;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
@@ -68,8 +69,13 @@ final class UsageErrorHandler
         RootCommand options = (RootCommand) command.getCommandSpec().root().userObject();
         // Apply the global options that were parsed before the error, so that -o json also applies to the error
         // message.
-        shell.session()
-                .applySettings(options.overrideWithGlobalOptions(shell.session().baseSettings()));
+        GlobalSettings base = shell.session().baseSettings();
+        GlobalSettings settings = options.overrideWithGlobalOptions(base);
+        // After the command's name, a word such as -count is meant as a key, and not as the cluster "ount".
+        if (List.of(args).indexOf("-c" + settings.cluster()) > CommandTable.indexOfCommand(args)) {
+            settings = settings.withCluster(base.cluster());
+        }
+        shell.session().applySettings(settings);
         if (options.isHelpRequested()) {
             return HelpPrinter.showCommandHelp(shell, command.getCommandSpec());
         }

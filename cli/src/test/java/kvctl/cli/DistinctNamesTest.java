@@ -38,7 +38,9 @@ final class DistinctNamesTest {
             assertThat(kvctl.run("node add " + name + " --host 127.0.0.9")
                             .assertExitCode(2)
                             .err())
-                    .contains("'" + name + "' is the name of a group", "kvctl replica add " + name + " NODE");
+                    .contains(
+                            "'" + name + "' is the name of a group",
+                            "kvctl -c 127.0.0.1:7101 replica add " + name + " NODE");
         }
         assertThat(kvctl.cluster().map().nodes()).hasSize(3);
     }

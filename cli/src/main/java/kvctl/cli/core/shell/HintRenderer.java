@@ -60,8 +60,7 @@ record HintRenderer(
             return ShellHints.adapt(text);
         }
         // The commands that keep the program name are for a system shell.
-        String spelled = ReplHints.omitProgramName(text);
-        return differsFromShellDefaults() ? addOptions(spelled) : spelled;
+        return ReplHints.omitProgramName(text, rest -> differsFromShellDefaults() ? addOptions(rest) : rest);
     }
 
     private boolean differsFromShellDefaults() {

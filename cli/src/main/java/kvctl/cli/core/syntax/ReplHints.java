@@ -1,5 +1,6 @@
 package kvctl.cli.core.syntax;
 
+import java.util.function.UnaryOperator;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -20,7 +21,25 @@ public final class ReplHints {
      * the REPL reads one command per line.
      */
     public static String omitProgramName(String hint) {
-        return SUGGESTED_COMMAND.matcher(hint).replaceAll(match -> Matcher.quoteReplacement(rewrite(match)));
+        return omitProgramName(hint, UnaryOperator.identity());
+    }
+
+    /**
+     * Acts like {@link #omitProgramName(String)}.
+     *
+     * @param adaptRest rewrites the text around those commands, which may suggest commands for a system shell
+     */
+    public static String omitProgramName(String hint, UnaryOperator<String> adaptRest) {
+        StringBuilder text = new StringBuilder();
+        int end = 0;
+        for (Matcher match = SUGGESTED_COMMAND.matcher(hint); match.find(); ) {
+            String rewritten = rewrite(match);
+            if (!rewritten.equals(match.group())) {
+                text.append(adaptRest.apply(hint.substring(end, match.start()))).append(rewritten);
+                end = match.end();
+            }
+        }
+        return text.append(adaptRest.apply(hint.substring(end))).toString();
     }
 
     private static String rewrite(MatchResult match) {

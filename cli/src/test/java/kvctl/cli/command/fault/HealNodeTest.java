@@ -115,7 +115,7 @@ final class HealNodeTest {
         try (SimulatedShell shell = new SimulatedShell(1, 3, home)) {
             shell.run("delay all 5ms").assertSuccess();
             shell.run("pause n3");
-            assertThat(shell.run("heal n2").assertExitCode(4).err()).contains("kvctl heal n2");
+            assertThat(shell.run("heal n2").assertExitCode(4).err()).contains("kvctl -c 127.0.0.1:7101 heal n2");
             shell.run("resume n3");
             shell.run("heal n2").assertSuccess();
             assertThat(activeRules(shell)).hasSize(2).noneMatch(rule -> rule.concerns(2));
