@@ -193,7 +193,8 @@ final class VisualizationIT {
         String isBelow = box.formatted(".entry") + ".top > " + box.formatted(".figure") + ".bottom";
         page.resize(1280, 720);
         page.awaitExpressionValue("document.documentElement.style.fontSize", "16px");
-        page.awaitExpressionValue("document.getElementById('drawing').getAttribute('viewBox')", "0 58 1280 618");
+        // The height depends on whether recent writes have made the chart appear.
+        page.awaitExpressionValue("document.getElementById('drawing').viewBox.baseVal.width", "1280");
         String fullWidthSize = page.evaluate(size);
         page.resize(640, 720);
         page.awaitExpressionValue(isBelow, "true");
