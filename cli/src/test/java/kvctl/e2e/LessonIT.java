@@ -183,7 +183,8 @@ final class LessonIT {
 
         assertThat(result.assertExitCode(7).out()).isEmpty();
         assertThat(result.err())
-                .isEqualTo("This lesson moves a shard, but migrations are paused.\nhint: kvctl -c demo migrate resume\n");
+                .isEqualTo(
+                        "This lesson moves a shard, but migrations are paused.\nhint: kvctl -c demo migrate resume\n");
     }
 
     @Test
