@@ -409,7 +409,7 @@ public final class NodeCore {
     private long countClientOperations() {
         long operations = 0;
         for (KvStateMachine machine : replicaManager.stateMachinesByGroup().values()) {
-            operations += machine.operationCount();
+            operations += machine.readCount() + machine.writeCount();
         }
         return operations;
     }

@@ -229,16 +229,6 @@ public final class KvStateMachine implements StateMachine {
         return shards.all().stream().mapToLong(shard -> shard.local.writes).sum();
     }
 
-    /** Returns the sum of {@link #readCount} and {@link #writeCount}. The event loop polls it, so it avoids streams. */
-    public long operationCount() {
-        reloadIfTablesReplaced();
-        long count = 0;
-        for (ShardMetadata shard : shards.all()) {
-            count += shard.local.reads + shard.local.writes;
-        }
-        return count;
-    }
-
     /**
      * Returns a counter that increases whenever the status of a shard may have changed. It restarts when the state
      * machine is opened.
