@@ -46,6 +46,8 @@
     <excludedTags>ci,soak</excludedTags>
     <integrationTags>short</integrationTags>
     <skipAloneTests>true</skipAloneTests>
+    <!-- The page whose compiled script a build reuses if it is up to date. The larger test sets always compile it. -->
+    <publishedPage>../examples/raft.html</publishedPage>
     <!-- The JVM options of every test process. sun.nio.ch is opened as in the manifest of the shipped jar; see
          Add-Opens in cli/pom.xml. Concurrent test processes derive their ports and directories from kvctl.fork. Maven
          substitutes the fork number only in an argument line; as a separate system property it would be empty. -->
@@ -440,6 +442,7 @@
         <excludedTags>soak</excludedTags>
         <integrationTags/>
         <skipAloneTests>false</skipAloneTests>
+        <publishedPage>none</publishedPage>
       </properties>
     </profile>
     <profile>
@@ -454,6 +457,7 @@
         <excludedTags/>
         <integrationTags/>
         <skipAloneTests>false</skipAloneTests>
+        <publishedPage>none</publishedPage>
       </properties>
     </profile>
   </profiles>

@@ -217,6 +217,7 @@
                   <arg file="${project.basedir}/src/main/browser/BrowserCompiler.java"/>
                   <arg file="${project.build.outputDirectory}"/>
                   <arg file="${project.build.directory}/browser/core.js"/>
+                  <arg value="${publishedPage}"/>
                 </exec>
                 <fail message="${teavm.output}">
                   <condition>
