@@ -1,7 +1,6 @@
 package kvctl.cli;
 
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -10,6 +9,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.core.shell.CommandRunner;
@@ -34,6 +34,8 @@ final class HelpSearch {
     private static final double OPTION_WEIGHT = 1;
 
     private static final int MAX_RESULTS = 3;
+    private static final Pattern NON_LETTERS = Pattern.compile("[^a-z]+");
+    private static final Pattern SUFFIX = Pattern.compile("(?<=...)(ions?|ing|ed|es|e|(?<!s)s)$");
     private static final int MAX_QUERY_WORDS = 6;
     private static final int MIN_PREFIX_LENGTH = 5;
     private static final double MIN_SHARE_OF_BEST_SCORE = 0.6;
@@ -262,9 +264,10 @@ final class HelpSearch {
 
     /** Returns the distinct words of a text in lower case, without common English suffixes. */
     private static List<String> stems(String text) {
-        return Arrays.stream(text.toLowerCase(Locale.ROOT).replace("%n", " ").split("[^a-z]+"))
+        return NON_LETTERS
+                .splitAsStream(text.toLowerCase(Locale.ROOT).replace("%n", " "))
                 .filter(word -> word.length() > 2 && !STOP_WORDS.contains(word))
-                .map(word -> word.replaceFirst("(?<=...)(ions?|ing|ed|es|e|(?<!s)s)$", ""))
+                .map(word -> SUFFIX.matcher(word).replaceFirst(""))
                 .distinct()
                 .toList();
     }
