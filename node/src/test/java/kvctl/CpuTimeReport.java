@@ -40,7 +40,7 @@ public final class CpuTimeReport implements BeforeAllCallback, AfterAllCallback 
             Class<?> test = context.getRequiredTestClass();
             double spent = readCpuSeconds() - startCpuSeconds;
             System.out.printf(
-                    "%s: %.0f s of CPU time in %.0f s%n",
+                    "%s: %.1f s of CPU time in %.1f s%n",
                     test.getSimpleName(), spent, (System.nanoTime() - startNs) / 1e9);
         }
     }

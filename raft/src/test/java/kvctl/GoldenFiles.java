@@ -38,27 +38,20 @@ public final class GoldenFiles {
     private GoldenFiles() {}
 
     /** Returns one test for each file in the module's src/test/resources/scenarios, each with a new interpreter. */
-    public static Stream<DynamicTest> createTests(Supplier<Interpreter> interpreters) throws IOException {
+    public static Stream<DynamicTest> createTests(String module, Supplier<Interpreter> interpreters)
+            throws IOException {
         try (Stream<Path> files = Files.list(SCENARIO_DIR)) {
             List<Path> sorted = files.sorted().toList();
             assertThat(sorted).isNotEmpty();
             return sorted.stream()
-                    .map(file ->
-                            DynamicTest.dynamicTest(file.getFileName().toString(), () -> check(file, interpreters)));
+                    .map(file -> DynamicTest.dynamicTest(
+                            file.getFileName().toString(), () -> check(file, module + " 'GoldenFile*'", interpreters)));
         }
     }
 
-    private static void check(Path file, Supplier<Interpreter> interpreters) throws IOException {
-        String expected = Files.readString(file);
+    private static void check(Path file, String test, Supplier<Interpreter> interpreters) throws IOException {
         try (Interpreter interpreter = interpreters.get()) {
-            String actual = regenerate(expected.lines().toList(), interpreter);
-            if (Boolean.getBoolean("kvctl.rewrite")) {
-                Files.writeString(file, actual);
-            } else {
-                assertThat(actual)
-                        .as("%s (after an intended change, run with -Dkvctl.rewrite=true)", file)
-                        .isEqualTo(expected);
-            }
+            GeneratedFiles.assertUpToDate(file, regenerate(Files.readAllLines(file), interpreter), test);
         }
     }
 

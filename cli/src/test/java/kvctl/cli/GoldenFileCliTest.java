@@ -25,7 +25,7 @@ final class GoldenFileCliTest {
     @TestFactory
     Stream<DynamicTest> outputMatchesGoldenFiles() throws IOException {
         return GoldenFiles.createTests(
-                () -> new CliScript(new SimulatedShell(Long.getLong("kvctl.seed", 1), NODES, home)));
+                "cli", () -> new CliScript(new SimulatedShell(Long.getLong("kvctl.seed", 1), NODES, home)));
     }
 
     private record CliScript(SimulatedShell kvctl) implements GoldenFiles.Interpreter {

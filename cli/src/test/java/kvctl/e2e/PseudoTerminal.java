@@ -30,15 +30,18 @@ final class PseudoTerminal implements AutoCloseable {
     }
 
     KvctlRunner.RunningCommand startCommand(KvctlRunner kvctl, String... args) throws IOException {
-        List<String> prefix = List.of("sh", "-c", "exec \"$@\" " + redirections(), "sh");
-        return kvctl.withHomeAndEnvironment("", prefix, Map.of("TERM", "xterm")).startCommand(args);
+        return startCommand(kvctl, Map.of("TERM", "xterm"), args);
     }
 
     /** Starts a command with the width in its environment, because the launcher asks only a controlling terminal. */
     KvctlRunner.RunningCommand startCommand(KvctlRunner kvctl, int columns, String... args) throws IOException {
+        return startCommand(kvctl, Map.of("TERM", "xterm", "COLUMNS", "" + columns), args);
+    }
+
+    private KvctlRunner.RunningCommand startCommand(KvctlRunner kvctl, Map<String, String> environment, String... args)
+            throws IOException {
         List<String> prefix = List.of("sh", "-c", "exec \"$@\" " + redirections(), "sh");
-        return kvctl.withHomeAndEnvironment("", prefix, Map.of("TERM", "xterm", "COLUMNS", "" + columns))
-                .startCommand(args);
+        return kvctl.withHomeAndEnvironment("", prefix, environment).startCommand(args);
     }
 
     void resize(int columns, int rows) throws IOException {

@@ -10,6 +10,6 @@ import org.junit.jupiter.api.TestFactory;
 class GoldenFileKvTest {
     @TestFactory
     Stream<DynamicTest> responsesMatchGoldenFiles() throws IOException {
-        return GoldenFiles.createTests(KvScript::new);
+        return GoldenFiles.createTests("node", KvScript::new);
     }
 }

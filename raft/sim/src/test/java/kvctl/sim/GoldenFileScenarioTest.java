@@ -10,6 +10,6 @@ import org.junit.jupiter.api.TestFactory;
 class GoldenFileScenarioTest {
     @TestFactory
     Stream<DynamicTest> scenarioTracesMatchGoldenFiles() throws IOException {
-        return GoldenFiles.createTests(ScenarioScript::new);
+        return GoldenFiles.createTests("raft/sim", ScenarioScript::new);
     }
 }

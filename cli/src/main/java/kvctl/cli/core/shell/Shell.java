@@ -9,8 +9,9 @@ import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the commands of one invocation, script or REPL session share: the cluster connection, the {@link ShellOutput},
- * the {@link Cancellation} and the {@link SessionState}. Not thread-safe, except as {@link Cancellation} states.
+ * The context that the commands of one invocation, script or REPL session share: the cluster connection, the
+ * {@link ShellOutput}, the {@link Cancellation} and the {@link SessionState}. Not thread-safe, except as
+ * {@link Cancellation} states.
  */
 public final class Shell implements AutoCloseable {
     private final Console console;

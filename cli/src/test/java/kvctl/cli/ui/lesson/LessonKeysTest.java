@@ -8,9 +8,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 final class LessonKeysTest {
-    /** The figures hash these keys, so any further column of the real {@code scan} would misplace them. */
+    /** A lesson's diagrams hash these keys, so any further column of the real {@code scan} would misplace them. */
     @Test
-    void figuresGetTheKeysWithoutTheirVersions(@TempDir Path home) {
+    void diagramsGetTheKeysWithoutTheirVersions(@TempDir Path home) {
         try (SimulatedShell kvctl = new SimulatedShell(1, 3, home)) {
             kvctl.run("put lesson:1 a").assertSuccess();
             kvctl.run("put lesson:2 b").assertSuccess();

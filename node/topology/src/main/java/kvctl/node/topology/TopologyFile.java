@@ -58,7 +58,7 @@ public final class TopologyFile {
         }
     }
 
-    /** Reads a stream to its end, like {@link #read(Path)}. The path is only the name for messages. */
+    /** Reads a whole stream, like {@link #read(Path)}. The path is only the name for messages. */
     public static TopologyFile read(InputStream in, Path path) {
         try {
             return new TopologyFile(path, decode(in, path), true);
