@@ -8,14 +8,14 @@ import javax.net.ssl.SSLSocket;
 import kvctl.client.Credentials;
 
 /** Sends single requests to one local node, without the retries on other nodes that would hide a refusal. */
-final class AccessProbe {
+public final class AccessProbe {
     private static final String HOST = "127.0.0.1";
     private static final int TIMEOUT_MS = 60_000;
 
     private AccessProbe() {}
 
     /** Writes the key {@code probe} over HTTP, or over HTTPS if there are certificates, and returns the status code. */
-    static int put(int port, Credentials credentials) throws IOException {
+    public static int put(int port, Credentials credentials) throws IOException {
         try (Socket socket = connect(port, credentials, HOST)) {
             String authorization =
                     credentials.token().isEmpty() ? "" : "Authorization: Bearer " + credentials.token() + "\r\n";
@@ -29,7 +29,7 @@ final class AccessProbe {
     }
 
     /** Returns the certificate that the node presents, after verifying it for the host name, which is not resolved. */
-    static Certificate fetchCertificate(int port, Credentials credentials, String hostName) throws IOException {
+    public static Certificate fetchCertificate(int port, Credentials credentials, String hostName) throws IOException {
         try (SSLSocket socket = (SSLSocket) connect(port, credentials, hostName)) {
             socket.startHandshake();
             return socket.getSession().getPeerCertificates()[0];

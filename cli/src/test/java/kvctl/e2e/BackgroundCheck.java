@@ -26,7 +26,7 @@ import org.awaitility.core.ConditionFactory;
  * its effect, so a slow machine takes longer but tests the same. Start nodes with {@link KvctlRunner}, because this
  * session does not run from the packaged jar.
  */
-final class BackgroundCheck implements AutoCloseable {
+public final class BackgroundCheck implements AutoCloseable {
     private static final long STATUS_TIMEOUT_MS = 10_000;
 
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -36,7 +36,7 @@ final class BackgroundCheck implements AutoCloseable {
     private final CommandDispatcher commands;
     private boolean isRunning;
 
-    BackgroundCheck(KvctlRunner kvctl, String cluster) {
+    public BackgroundCheck(KvctlRunner kvctl, String cluster) {
         dir = kvctl.clusterDir(cluster);
         Map<String, String> environment = new HashMap<>(System.getenv());
         kvctl.configureEnvironment(environment);
@@ -46,20 +46,20 @@ final class BackgroundCheck implements AutoCloseable {
     }
 
     /** Starts the workload with a fixed seed and the given options, and waits until it makes progress. */
-    void start(String options) {
+    public void start(String options) {
         run("check start --seed 1 --min-ops 40 " + options);
         isRunning = true;
         awaitOperations(100);
     }
 
     /** Stops the workload and returns the verdict, with the standard error of the whole session. */
-    KvctlRunner.CommandResult stop() {
+    public KvctlRunner.CommandResult stop() {
         isRunning = false;
         return execute("check stop");
     }
 
     /** Runs a command that must succeed, and returns its standard output. */
-    String run(String commandLine) {
+    public String run(String commandLine) {
         return execute(commandLine).assertSuccess().out();
     }
 
@@ -71,7 +71,7 @@ final class BackgroundCheck implements AutoCloseable {
     }
 
     /** Waits until {@code count} more requests of the workload have succeeded. */
-    void awaitOperations(int count) {
+    public void awaitOperations(int count) {
         long target = countOperations() + count;
         eventually()
                 .untilAsserted(() -> assertThat(countOperations())
@@ -84,12 +84,12 @@ final class BackgroundCheck implements AutoCloseable {
     }
 
     /** Waits until g1 has a leader among the nodes that are not excluded, and returns its name. */
-    String awaitLeader(String... excluded) {
+    public String awaitLeader(String... excluded) {
         return eventually().until(() -> survey(excluded).leader("g1"), Objects::nonNull);
     }
 
     /** Waits until the nodes that are not excluded have committed {@code count} more entries in g1. */
-    void awaitCommits(int count, String... excluded) {
+    public void awaitCommits(int count, String... excluded) {
         long first = eventually().until(() -> fetchCommitIndex(excluded), index -> index > 0);
         eventually().until(() -> fetchCommitIndex(excluded), index -> index >= first + count);
     }
@@ -99,7 +99,7 @@ final class BackgroundCheck implements AutoCloseable {
      *
      * @param fault the command, with {@code NODE} in place of the leader
      */
-    void replaceLeader(String fault) {
+    public void replaceLeader(String fault) {
         String leader = awaitLeader();
         run(fault.replace("NODE", leader));
         awaitLeader(leader);
@@ -120,7 +120,7 @@ final class BackgroundCheck implements AutoCloseable {
     }
 
     /** Moves a shard to the other one of g1 and g2 while the workload writes, and asserts that the shard arrives. */
-    void moveShard(int shard) {
+    public void moveShard(int shard) {
         String target = fetchOwner(shard).equals("g1") ? "g2" : "g1";
         run("migrate pause --at catch-up");
         run("move " + shard + " " + target + " --no-wait");
@@ -135,7 +135,7 @@ final class BackgroundCheck implements AutoCloseable {
     }
 
     /** Starts a change, cancels it once a shard is in the phase, and asserts that the configuration is as before. */
-    void cancelIn(String phase, String change) {
+    public void cancelIn(String phase, String change) {
         String before = run("query");
         run("migrate pause --at " + phase);
         run(change + " --no-wait");
@@ -155,7 +155,7 @@ final class BackgroundCheck implements AutoCloseable {
      * Runs {@code check run} in a separate process, and stops it once its nemesis has injected and healed each of the
      * comma-separated kinds of fault.
      */
-    static KvctlRunner.CommandResult runUntilAllInjected(KvctlRunner kvctl, String kinds, String options)
+    public static KvctlRunner.CommandResult runUntilAllInjected(KvctlRunner kvctl, String kinds, String options)
             throws Exception {
         KvctlRunner.RunningCommand check =
                 kvctl.startCommand(("check run --for 5m --seed 1 --nemesis " + kinds + " " + options).split(" "));

@@ -25,7 +25,7 @@ import kvctl.cli.core.shell.SignalDispatcher;
  * Runs a kvctl command under the Java debugger and suspends it at a breakpoint, so that a test can act at a known step
  * instead of racing with the command. Only the thread that reaches the breakpoint is suspended.
  */
-final class Debugger implements AutoCloseable {
+public final class Debugger implements AutoCloseable {
     private static final long TIMEOUT_MS = 240_000;
 
     private final KvctlRunner.RunningCommand command;
@@ -37,7 +37,7 @@ final class Debugger implements AutoCloseable {
     }
 
     /** Starts a command, which stays suspended until {@link #runTo} is called. */
-    static Debugger launch(KvctlRunner kvctl, String... args) throws Exception {
+    public static Debugger launch(KvctlRunner kvctl, String... args) throws Exception {
         ListeningConnector connector = Bootstrap.virtualMachineManager().listeningConnectors().stream()
                 .filter(each -> each.transport().name().equals("dt_socket"))
                 .findFirst()
@@ -62,7 +62,7 @@ final class Debugger implements AutoCloseable {
     }
 
     /** Waits until a thread enters the method, and suspends that thread. The class name has no package. */
-    void runTo(String className, String method) throws InterruptedException {
+    public void runTo(String className, String method) throws InterruptedException {
         ClassPrepareRequest request = vm.eventRequestManager().createClassPrepareRequest();
         request.addClassFilter("*." + className);
         request.enable();
@@ -70,14 +70,14 @@ final class Debugger implements AutoCloseable {
     }
 
     /** Sends SIGTERM, and waits until a command that stops by itself has recorded the signal. */
-    void requestStop() throws InterruptedException {
+    public void requestStop() throws InterruptedException {
         String method = "awaitBlockedOutput";
         setBreakpoint(vm.classesByName(SignalDispatcher.class.getName()).get(0), method);
         command.process().destroy();
         awaitBreakpoint(method);
     }
 
-    KvctlRunner.CommandResult resumeAndAwaitExit() throws InterruptedException {
+    public KvctlRunner.CommandResult resumeAndAwaitExit() throws InterruptedException {
         vm.eventRequestManager().deleteAllBreakpoints();
         try {
             vm.resume();

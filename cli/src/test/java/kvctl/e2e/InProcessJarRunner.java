@@ -19,12 +19,12 @@ import java.util.random.RandomGenerator;
  * command. The jar has its own class loader and shares no classes with the tests. Nodes that a command starts also run
  * from the jar.
  */
-final class InProcessJarRunner {
+public final class InProcessJarRunner {
     private final ClassLoader classLoader;
     private final Method consoleFactory;
     private final Method mainMethod;
 
-    InProcessJarRunner(Path jar) {
+    public InProcessJarRunner(Path jar) {
         // Initialize the random generators now, because the JDK discovers them only once, using the class loader of the
         // first calling thread.
         RandomGenerator.getDefault();
@@ -46,7 +46,7 @@ final class InProcessJarRunner {
      *
      * @param environment the complete environment of the command; the environment of this process is ignored
      */
-    KvctlRunner.CommandResult run(Map<String, String> environment, String... args) {
+    public KvctlRunner.CommandResult run(Map<String, String> environment, String... args) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         Thread thread = Thread.currentThread();

@@ -12,7 +12,7 @@ import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
 import org.junit.platform.launcher.listeners.TestExecutionSummary;
 
 /** A test program that runs the named JUnit test classes or packages, and prints the failures and a summary. */
-final class JUnitLauncherProgram {
+public final class JUnitLauncherProgram {
     private JUnitLauncherProgram() {}
 
     public static void main(String[] args) {

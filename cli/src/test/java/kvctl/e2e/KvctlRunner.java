@@ -49,7 +49,7 @@ public final class KvctlRunner {
     private static final int REQUEST_TIMEOUT_S = 60;
 
     /** The 1-based index of this JVM among the test JVMs that run in parallel. */
-    static final int FORK_NUMBER = Integer.getInteger("kvctl.fork", 1);
+    public static final int FORK_NUMBER = Integer.getInteger("kvctl.fork", 1);
 
     private static final int MAX_FORKS = 4;
 
@@ -59,7 +59,7 @@ public final class KvctlRunner {
      * JVM option that delays JIT compilation. Without it, a node in a short test spends a third of its CPU time
      * compiling code that it rarely runs again.
      */
-    static final String FAST_STARTUP_ARG = "--jvm-arg=-XX:CompileThresholdScaling=10";
+    public static final String FAST_STARTUP_ARG = "--jvm-arg=-XX:CompileThresholdScaling=10";
 
     private final Path home;
     private final Path jar;
@@ -76,12 +76,12 @@ public final class KvctlRunner {
             err = err.replaceAll("(?m)^Waiting for (?!the lock).*\\R", "");
         }
 
-        CommandResult assertSuccess() {
+        public CommandResult assertSuccess() {
             assertThat(code).as("%s%n%s", out, err).isZero();
             return this;
         }
 
-        CommandResult assertExitCode(int expected) {
+        public CommandResult assertExitCode(int expected) {
             assertThat(code).as("%s%n%s", out, err).isEqualTo(expected);
             return this;
         }
@@ -93,7 +93,7 @@ public final class KvctlRunner {
      * @param isCurrentBuild whether the command runs the jar under test, whose hints are checked
      */
     public record RunningCommand(Process process, Path out, Path err, boolean isCurrentBuild) {
-        String readStderr() {
+        public String readStderr() {
             return readFile(err);
         }
 
@@ -111,7 +111,7 @@ public final class KvctlRunner {
      * Creates a kvctl command runner whose nodes use the class data sharing (CDS) archive that all tests share, which
      * halves their startup cost.
      */
-    KvctlRunner(Path home) throws IOException {
+    public KvctlRunner(Path home) throws IOException {
         this(home, BuildArtifacts.COMMAND, BuildArtifacts.cdsCacheDir());
     }
 
@@ -145,7 +145,7 @@ public final class KvctlRunner {
      * Returns a kvctl command runner with the same jar and ports that uses a subdirectory as its home, starts each
      * command with the given prefix, and sets additional environment variables.
      */
-    KvctlRunner withHomeAndEnvironment(
+    public KvctlRunner withHomeAndEnvironment(
             String homeSubdir, List<String> commandPrefix, Map<String, String> extraEnvironment) {
         return new KvctlRunner(this, home.resolve(homeSubdir), commandPrefix, extraEnvironment);
     }
@@ -163,7 +163,7 @@ public final class KvctlRunner {
      *
      * @param ports ports of nodes, of which at least one must be running; the client discovers the others
      */
-    static KvClient newClient(int... ports) {
+    public static KvClient newClient(int... ports) {
         return KvClient.builder()
                 .endpoints(IntStream.of(ports)
                         .mapToObj(port -> "127.0.0.1:" + port)
@@ -196,7 +196,7 @@ public final class KvctlRunner {
      * Runs a command in a separate process and waits for its result. Use this for commands that need their own file
      * locks or signal handling.
      */
-    CommandResult runInSubprocess(String... args) throws IOException, InterruptedException {
+    public CommandResult runInSubprocess(String... args) throws IOException, InterruptedException {
         RunningCommand running = startCommand(args);
         try {
             return running.awaitExit();
@@ -211,7 +211,7 @@ public final class KvctlRunner {
      * @param args additional arguments for {@code cluster up}; without {@code -f}, the nodes use ports starting at
      *     {@link #basePort}
      */
-    CommandResult startCluster(String... args) throws IOException, InterruptedException {
+    public CommandResult startCluster(String... args) throws IOException, InterruptedException {
         List<String> all = new ArrayList<>(List.of("cluster", "up", "--detach", "--wait", "120s", FAST_STARTUP_ARG));
         all.addAll(List.of(args));
         if (!all.contains("-f")) {
@@ -221,11 +221,11 @@ public final class KvctlRunner {
     }
 
     /** Runs a shell script in which {@code $KVCTL} is the path of this runner's executable. */
-    CommandResult runScript(Path script) throws IOException, InterruptedException {
+    public CommandResult runScript(Path script) throws IOException, InterruptedException {
         return runScript("sh", script);
     }
 
-    CommandResult runScript(String shell, Path script) throws IOException, InterruptedException {
+    public CommandResult runScript(String shell, Path script) throws IOException, InterruptedException {
         RunningCommand running = startProcess(List.of(shell, script.toString()));
         try {
             return running.awaitExit();
@@ -272,7 +272,7 @@ public final class KvctlRunner {
         return new RunningCommand(builder.start(), out, err, jar.equals(BuildArtifacts.COMMAND));
     }
 
-    void configureEnvironment(Map<String, String> variables) {
+    public void configureEnvironment(Map<String, String> variables) {
         variables.keySet().removeIf(name -> name.startsWith("KVCTL_"));
         variables.put("KVCTL", jar.toString());
         variables.put("KVCTL_HOME", home.toString());
@@ -287,7 +287,7 @@ public final class KvctlRunner {
      * guaranteed to be on a majority. A lagging node would receive it later and overwrite any changes that the test has
      * made to its files in the meantime.
      */
-    void awaitCommittedEntriesApplied(String cluster, String node) {
+    public void awaitCommittedEntriesApplied(String cluster, String node) {
         ClusterDir dir = clusterDir(cluster);
         await().atMost(REQUEST_TIMEOUT_S, TimeUnit.SECONDS).until(() -> {
             Survey survey = Survey.of(dir, dir.endpoints().nodes(), REQUEST_TIMEOUT_S * 1000);
@@ -307,7 +307,7 @@ public final class KvctlRunner {
      * Terminates all processes that a test may have left behind. Nodes without a launcher are killed, which takes a
      * tenth of the time of a graceful shutdown. Graceful shutdown has its own tests.
      */
-    void cleanUp() throws IOException, InterruptedException {
+    public void cleanUp() throws IOException, InterruptedException {
         if (clusterNames().stream()
                 .anyMatch(name ->
                         clusterDir(name).launch().flatMap(Launch::launcher).isPresent())) {

@@ -11,7 +11,7 @@ import java.nio.file.StandardOpenOption;
 import kvctl.cli.BuildArtifacts;
 
 /** Provides the executables of earlier releases, which it builds from the Git history. */
-final class OldRelease {
+public final class OldRelease {
 
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
 
@@ -22,7 +22,7 @@ final class OldRelease {
      *
      * @param property the system property that may give the path of an executable that is already built
      */
-    static Path findOrBuild(String commit, String property) throws Exception {
+    public static Path findOrBuild(String commit, String property) throws Exception {
         if (System.getProperty(property) != null) {
             return Path.of(System.getProperty(property));
         }

@@ -16,25 +16,25 @@ import org.jline.terminal.impl.jni.JniTerminalProvider;
 import org.jline.utils.AttributedString;
 
 /** A pseudo-terminal that JLine opens. It needs no terminal emulator, so it has the printed text but no screen. */
-final class PseudoTerminal implements AutoCloseable {
+public final class PseudoTerminal implements AutoCloseable {
     private final JniNativePty pty;
     private final ByteArrayOutputStream output = new ByteArrayOutputStream();
 
-    PseudoTerminal() throws IOException {
+    public PseudoTerminal() throws IOException {
         pty = (JniNativePty) new JniTerminalProvider().open(null, new Size(200, 40));
     }
 
     /** Returns the shell's redirections of all standard streams to this terminal. */
-    String redirections() {
+    public String redirections() {
         return "<" + pty.getName() + " >" + pty.getName() + " 2>&1";
     }
 
-    KvctlRunner.RunningCommand startCommand(KvctlRunner kvctl, String... args) throws IOException {
+    public KvctlRunner.RunningCommand startCommand(KvctlRunner kvctl, String... args) throws IOException {
         return startCommand(kvctl, Map.of("TERM", "xterm"), args);
     }
 
     /** Starts a command with the width in its environment, because the launcher asks only a controlling terminal. */
-    KvctlRunner.RunningCommand startCommand(KvctlRunner kvctl, int columns, String... args) throws IOException {
+    public KvctlRunner.RunningCommand startCommand(KvctlRunner kvctl, int columns, String... args) throws IOException {
         return startCommand(kvctl, Map.of("TERM", "xterm", "COLUMNS", "" + columns), args);
     }
 
@@ -44,18 +44,18 @@ final class PseudoTerminal implements AutoCloseable {
         return kvctl.withHomeAndEnvironment("", prefix, environment).startCommand(args);
     }
 
-    void resize(int columns, int rows) throws IOException {
+    public void resize(int columns, int rows) throws IOException {
         pty.setSize(new Size(columns, rows));
     }
 
     /** Types a line, and forgets the earlier output. */
-    void enter(String line) throws IOException {
+    public void enter(String line) throws IOException {
         output.reset();
         pty.getMasterOutput().write((line + "\r").getBytes(UTF_8));
     }
 
     /** Waits until the output since the last line contains the pattern, and returns that output without colours. */
-    String awaitOutput(String pattern) {
+    public String awaitOutput(String pattern) {
         InputStream printed = pty.getMasterInput();
         await().atMost(Duration.ofMinutes(2)).untilAsserted(() -> {
             byte[] bytes = new byte[printed.available()];

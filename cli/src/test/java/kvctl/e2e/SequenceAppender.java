@@ -15,7 +15,7 @@ import kvctl.client.Result;
  * reordered writes. Each append is sent after the previous one has been acknowledged and a pause has elapsed, until the
  * writer is stopped or a request fails. Callbacks run on the client's thread. This class is thread-safe.
  */
-final class SequenceAppender {
+public final class SequenceAppender {
     private final KvClient client;
     private final String key;
     private final Executor delayedExecutor;
@@ -32,7 +32,7 @@ final class SequenceAppender {
     }
 
     /** Starts appending to {@code key}, which must not exist yet. */
-    static SequenceAppender start(KvClient client, String key, long pauseMs) {
+    public static SequenceAppender start(KvClient client, String key, long pauseMs) {
         SequenceAppender appender = new SequenceAppender(client, key, pauseMs);
         appender.lastAckNanos = System.nanoTime();
         appender.append(1);
@@ -61,27 +61,27 @@ final class SequenceAppender {
         acknowledgedCount = number;
     }
 
-    String key() {
+    public String key() {
         return key;
     }
 
-    synchronized int acknowledgedCount() {
+    public synchronized int acknowledgedCount() {
         return acknowledgedCount;
     }
 
     /** Returns the longest time between two acknowledgements, including the pause between appends. */
-    synchronized long longestGapMs() {
+    public synchronized long longestGapMs() {
         return TimeUnit.NANOSECONDS.toMillis(longestGapNanos);
     }
 
     /** Waits until one more append has been acknowledged or has failed. */
-    void awaitNextAppend() {
+    public void awaitNextAppend() {
         int before = acknowledgedCount();
         await().until(() -> acknowledgedCount() > before || hasFailed());
     }
 
     /** Returns whether an append has failed. */
-    boolean hasFailed() {
+    public boolean hasFailed() {
         return completion.isCompletedExceptionally();
     }
 
@@ -89,7 +89,7 @@ final class SequenceAppender {
      * Stops the writer, waits for the last append and asserts that the key contains every number exactly once and in
      * order. Throws if any append failed.
      */
-    void stopAndVerify() {
+    public void stopAndVerify() {
         stopped = true;
         int last = client.await(completion);
         StringBuilder expected = new StringBuilder();

@@ -17,7 +17,7 @@ import kvctl.cluster.local.ClusterDir;
  * keys are removed, and the groups must match their initial state. The nodes are paused between tests, because their
  * heartbeats would use a tenth of a CPU.
  */
-final class SharedCluster {
+public final class SharedCluster {
     /**
      * The kvctl command runner of the shared cluster, or null if no cluster has been started yet or the last one could
      * not be reset.
@@ -29,7 +29,7 @@ final class SharedCluster {
 
     private SharedCluster() {}
 
-    static KvctlRunner acquire() throws IOException, InterruptedException {
+    public static KvctlRunner acquire() throws IOException, InterruptedException {
         if (isAcquired) {
             kvctl.cleanUp(); // The previous test failed without releasing the cluster.
             kvctl = null;
@@ -56,7 +56,7 @@ final class SharedCluster {
      *
      * @throws AssertionError if the cluster cannot be reset, in which case the next test gets a new one
      */
-    static void release() throws IOException, InterruptedException {
+    public static void release() throws IOException, InterruptedException {
         if (!isAcquired) {
             return; // The cluster was never acquired.
         }

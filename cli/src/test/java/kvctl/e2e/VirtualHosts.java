@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Assumptions;
  * own IP address, and one additional namespace holds the switch that connects them. The hosts cannot reach any other
  * network. A namespace disappears when its processes have exited, which they eventually do even without cleanup.
  */
-final class VirtualHosts {
+public final class VirtualHosts {
     private static final int NAMESPACE_LIFETIME_S = 1800;
 
     private final Path hostsFile;
@@ -27,7 +27,7 @@ final class VirtualHosts {
     /** One process per namespace, which keeps that namespace alive. The first one belongs to the switch. */
     private final List<Process> namespaceHolders = new ArrayList<>();
 
-    VirtualHosts(Path directory, int count) throws IOException, InterruptedException {
+    public VirtualHosts(Path directory, int count) throws IOException, InterruptedException {
         hostsFile = Files.createDirectories(directory).resolve("hosts");
         for (int host = 0; host <= count; host++) {
             addresses.add("10.77.0." + (host == 0 ? 254 : host));
@@ -49,14 +49,14 @@ final class VirtualHosts {
     }
 
     /** Skips the calling test if this machine cannot create network namespaces. */
-    static void assumeAvailable() throws InterruptedException {
+    public static void assumeAvailable() throws InterruptedException {
         String reason = unavailableReason();
         Assumptions.assumeTrue(
                 reason == null, "network namespaces need root and iproute2, and are not available: " + reason);
     }
 
     /** Returns the reason why this machine cannot create network namespaces, or null if it can. */
-    static String unavailableReason() throws InterruptedException {
+    public static String unavailableReason() throws InterruptedException {
         try {
             Process probe = startShellScript("unshare --net --mount ip link set lo up");
             String output = new String(probe.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
@@ -105,7 +105,7 @@ final class VirtualHosts {
     }
 
     /** Gives the host another name. A name that is given to several hosts resolves to all of their addresses. */
-    void addName(int host, String name) throws IOException {
+    public void addName(int host, String name) throws IOException {
         additionalNames.add(Map.entry(name, host));
         writeHostsFile();
     }
@@ -114,22 +114,22 @@ final class VirtualHosts {
      * Returns the prefix that runs a command on the given host. Host 0 is the namespace of the switch, from which all
      * hosts are reachable.
      */
-    List<String> commandPrefix(int host) {
+    public List<String> commandPrefix(int host) {
         return List.of(
                 "nsenter", "--target", Long.toString(namespaceHolders.get(host).pid()), "--net", "--mount");
     }
 
     /** Takes the host's link down, so that packets are silently dropped in both directions. */
-    void disconnect(int host) throws IOException, InterruptedException {
+    public void disconnect(int host) throws IOException, InterruptedException {
         runOnHost(0, "ip link set db" + host + " down");
     }
 
-    void reconnect(int host) throws IOException, InterruptedException {
+    public void reconnect(int host) throws IOException, InterruptedException {
         runOnHost(0, "ip link set db" + host + " up");
     }
 
     /** Gives the host a new IP address. Its name stays the same and resolves to the new address. */
-    void changeAddress(int host) throws IOException, InterruptedException {
+    public void changeAddress(int host) throws IOException, InterruptedException {
         addresses.set(host, "10.77.0." + (100 + host));
         runOnHost(host, "ip addr flush dev eth0 && ip addr add " + addresses.get(host) + "/24 dev eth0");
         writeHostsFile();

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 import kvctl.Chromium;
 import kvctl.cli.BuildArtifacts;
 import kvctl.cli.ui.lesson.Lesson;
-import kvctl.e2e.BrowserPage;
+import kvctl.e2e.web.BrowserPage;
 import kvctl.protocol.HashRing;
 import kvctl.sim.SeedRun;
 import kvctl.text.ExitCode;

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 import kvctl.Chromium;
 import kvctl.cli.core.monitor.WebUiBroadcaster;
-import kvctl.e2e.BrowserPage;
+import kvctl.e2e.web.BrowserPage;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;

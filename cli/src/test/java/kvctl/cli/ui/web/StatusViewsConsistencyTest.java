@@ -30,7 +30,7 @@ import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.cluster.view.ClusterView;
-import kvctl.e2e.BrowserPage;
+import kvctl.e2e.web.BrowserPage;
 import kvctl.node.sim.SimKvCluster;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Fault;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
-import kvctl.e2e.BrowserPage;
+import kvctl.e2e.web.BrowserPage;
 
 /**
  * A test helper that opens saved HTML reports one after another in a single browser. Screenshots are saved in

@@ -1,0 +1,48 @@
+package kvctl.e2e.program;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import kvctl.e2e.KvctlRunner;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Tests the grader's search of random schedules, which runs up to 40 clusters. */
+@Tag("alone")
+final class GraderSearchIT extends GraderTestBase {
+    @Tag("soak")
+    @Tag("exclusive")
+    @Test
+    void searchPassesACorrectProgram() throws Exception {
+        KvctlRunner.CommandResult result = grade(programWith("envelope+forwards+snapshots"), "Search --seed 1")
+                .assertSuccess();
+
+        assertThat(row(result, "Search").path("figures").path("schedules").asInt())
+                .isPositive();
+    }
+
+    @Test
+    void searchFindsABugThatNoScenarioTargetsAndShrinksItsSchedule() throws Exception {
+        assertSearchFinds("acknowledges-its-whole-log");
+    }
+
+    @Tag("soak")
+    @Tag("exclusive")
+    @Test
+    void searchFindsABugInAProgramThatUsesRpc() throws Exception {
+        assertSearchFinds("counts-old-acknowledgements+rpc");
+    }
+
+    private void assertSearchFinds(String bug) throws Exception {
+        JsonNode search = row(grade(programWith(bug), "Search --seed 1").assertExitCode(11), "Search");
+
+        Matcher lengths = Pattern.compile("a schedule of (\\d+) steps.*these (\\d+) steps")
+                .matcher(search.path("steps").toString());
+        assertThat(lengths.find()).isTrue();
+        assertThat(Integer.parseInt(lengths.group(2))).isLessThan(Integer.parseInt(lengths.group(1)));
+        assertThat(search.path("failure").asText()).isEqualTo("violation");
+        kvctl.run("check", search.path("evidence").asText() + "/history.json").assertExitCode(11);
+    }
+}
