@@ -734,6 +734,11 @@ final class LeaderState {
         return !isRoundOverdue && quorum.isReached(nodeId -> isSelfOrResponsiveMember(nodeId, nowMs));
     }
 
+    /** Returns whether a quorum responds and is able to store entries. */
+    boolean canCommit(IntPredicate canStoreEntries, long nowMs) {
+        return quorum.isReached(nodeId -> isSelfOrResponsiveMember(nodeId, nowMs) && canStoreEntries.test(nodeId));
+    }
+
     /**
      * Returns true if this leader has been removed from the group and its leadership transfer has either sent
      * TimeoutNow or timed out (HAZARDS M5).

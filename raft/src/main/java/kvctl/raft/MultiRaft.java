@@ -60,7 +60,7 @@ public final class MultiRaft {
      * @param maxLogBytes the memory for the logs of all groups together, which one entry may exceed
      */
     public MultiRaft(int nodeId, RaftStore store, Outbox outbox, long maxLogBytes) {
-        this.logMemory = new SharedLogMemory(maxLogBytes, replicas.values(), outbox::isWorthWaitingFor);
+        this.logMemory = new SharedLogMemory(maxLogBytes, replicas.values(), outbox);
         this.nodeId = nodeId;
         this.store = store;
         this.outbox = outbox;

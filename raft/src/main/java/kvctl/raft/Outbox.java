@@ -51,6 +51,11 @@ public interface Outbox {
         return maxBytes;
     }
 
+    /** Returns false if a node is known to be too full to store entries. */
+    default boolean canStoreEntries(int nodeId) {
+        return true;
+    }
+
     /** Returns false if a node is known to be full or slow, so that a leader must not hold writes back for it. */
     default boolean isWorthWaitingFor(int nodeId) {
         return true;

@@ -307,12 +307,14 @@ final class Replica {
     }
 
     /** Returns true if this replica leads and has entries that it will be able to discard without new proposals. */
-    boolean isReplicating(IntPredicate mayWaitFor, long nowMs) {
-        return raft.isLeader()
-                && raft.log.lastIndex()
-                        > Math.min(
-                                machine.lastApplied(),
-                                raft.leaderState().lastIndexOnFollowersThatKeepUp(mayWaitFor, nowMs));
+    boolean isReplicating(IntPredicate mayWaitFor, IntPredicate canStoreEntries, long nowMs) {
+        if (!raft.isLeader()) {
+            return false;
+        }
+        LeaderState leader = raft.leaderState();
+        long lastCommittable = leader.canCommit(canStoreEntries, nowMs) ? raft.log.lastIndex() : raft.commitIndex();
+        return lastCommittable
+                > Math.min(machine.lastApplied(), leader.lastIndexOnFollowersThatKeepUp(mayWaitFor, nowMs));
     }
 
     /** Returns true if there is work for another iteration even without new input, apart from applying entries. */

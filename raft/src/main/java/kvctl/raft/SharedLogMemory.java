@@ -26,6 +26,8 @@ final class SharedLogMemory {
     /** Tests whether a leader may keep entries for the follower on a node. */
     private final IntPredicate mayWaitFor;
 
+    private final IntPredicate canStoreEntries;
+
     /** The size of all logs. Within an iteration, it includes received entries that turn out to be duplicates. */
     private long usedBytes;
 
@@ -37,10 +39,11 @@ final class SharedLogMemory {
      * @param maxBytes the limit, which one entry may exceed
      * @param replicas a live view of the node's replicas
      */
-    SharedLogMemory(long maxBytes, Collection<Replica> replicas, IntPredicate isWorthWaitingFor) {
+    SharedLogMemory(long maxBytes, Collection<Replica> replicas, Outbox outbox) {
         this.maxBytes = maxBytes;
         this.replicas = replicas;
-        this.mayWaitFor = maxBytes == UNLIMITED ? nodeId -> false : isWorthWaitingFor;
+        this.mayWaitFor = maxBytes == UNLIMITED ? nodeId -> false : outbox::isWorthWaitingFor;
+        this.canStoreEntries = outbox::canStoreEntries;
     }
 
     long usedBytes() {
@@ -49,13 +52,13 @@ final class SharedLogMemory {
 
     /**
      * Returns whether an entry of this size may be proposed. The node may always have one in flight, because the
-     * memory could be held by groups that have lost their majority.
+     * memory could be held by groups whose majority is down or has full disks.
      */
     boolean canPropose(long bytes) {
         long limitBytes = bytes <= MAX_SMALL_ENTRY_BYTES ? maxBytes : maxBytes - maxBytes / 8;
         return usedBytes <= limitBytes - bytes
                 || bytes <= MAX_CONTROL_COMMAND_BYTES
-                || replicas.stream().noneMatch(replica -> replica.isReplicating(mayWaitFor, nowMs));
+                || replicas.stream().noneMatch(replica -> replica.isReplicating(mayWaitFor, canStoreEntries, nowMs));
     }
 
     void onProposed(long bytes) {

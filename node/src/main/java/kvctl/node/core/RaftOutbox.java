@@ -101,7 +101,12 @@ final class RaftOutbox implements Outbox {
     }
 
     @Override
+    public boolean canStoreEntries(int nodeId) {
+        return watermarks.freeSpaceLevelOf(nodeId) != DiskSpaceTracker.Level.NONE;
+    }
+
+    @Override
     public boolean isWorthWaitingFor(int peerId) {
-        return watermarks.freeSpaceLevelOf(peerId) != DiskSpaceTracker.Level.NONE && !isSlowPeer.test(peerId);
+        return canStoreEntries(peerId) && !isSlowPeer.test(peerId);
     }
 }
