@@ -28,6 +28,15 @@ final class PlacementChecker implements PlacementLog {
     /** The time within which the controller must know of a fault, and within which an action must show its effect. */
     private static final int REACTION_MS = 7 * POLL_INTERVAL_MS;
 
+    /** The time after the end of a fault for which the latency measurements still show it, and can cause a takeover. */
+    private static final long TAKEOVER_REACTION_MS = 30 * SimServer.MIN_LATENCY_ROUND_MS;
+
+    /**
+     * The time for which a restarted node measures before it can report that it is slow. Real nodes need less than their
+     * first backoff for that, but the simulator accelerates the polls more than the measurements.
+     */
+    private static final long MEASUREMENT_MS = 85 * SimServer.MIN_LATENCY_ROUND_MS;
+
     private static final int TIMEOUT_MS = 20_000;
 
     /** The longest wait before a node that has failed repeatedly gets a leadership again. */
@@ -52,6 +61,7 @@ final class PlacementChecker implements PlacementLog {
     private final ArrayDeque<Action> unjudged = new ArrayDeque<>();
     private final Map<Integer, Long> lastActionUsByGroup = new TreeMap<>();
     private final Map<Integer, Long> slowSinceMs = new TreeMap<>();
+    private final Map<Integer, Long> measuringUntilMs = new TreeMap<>();
     private final Set<Integer> everSilentIds = new TreeSet<>();
     private List<LastingFault> injected = List.of();
     private boolean hasStarted;
@@ -183,6 +193,9 @@ final class PlacementChecker implements PlacementLog {
             List<Integer> slowIds = oracle.findNodesReportedSlow();
             slowSinceMs.keySet().retainAll(slowIds);
             slowIds.forEach(id -> slowSinceMs.putIfAbsent(id, nowMs()));
+            cluster.nodeIds().stream()
+                    .filter(id -> !cluster.server(id).isUp())
+                    .forEach(id -> measuringUntilMs.put(id, nowMs() + MEASUREMENT_MS));
             judgeActions();
         }
     }
@@ -208,38 +221,40 @@ final class PlacementChecker implements PlacementLog {
             checkHarmless(
                     !hasStarted || !leader.isUp() || !leader.core().isLeadershipPinned(handover.groupId()),
                     "a pinned leader has moved");
-            checkHarmless(
-                    nowMs() - slowSinceMs.getOrDefault(handover.successorId(), nowMs()) < REACTION_MS,
-                    "a slow node has been given a leadership");
+            long knownSinceMs = Math.max(
+                    slowSinceMs.getOrDefault(handover.successorId(), nowMs()),
+                    measuringUntilMs.getOrDefault(handover.successorId(), 0L));
+            checkHarmless(nowMs() - knownSinceMs < REACTION_MS, "a slow node has been given a leadership");
         }
-        onAction(handover.groupId(), handover.leaderId(), handover.successorId());
+        long reactionMs = handover.isTakeover() ? TAKEOVER_REACTION_MS : REACTION_MS;
+        onAction(handover.groupId(), handover.leaderId(), handover.successorId(), reactionMs);
     }
 
     private void onReplicasPlaced() {
         // A fault that begins just after a decision can delay its commit until the fault counts as known.
-        boolean isInformed = areFaultsKnown() && lastDecisionUs > faults.lastChangeUs();
+        boolean isInformed = areFaultsKnown(REACTION_MS) && lastDecisionUs > faults.lastChangeUs();
         for (ShardMap.Group group : cluster.shardMap().groups()) {
             for (int id : group.nodeIds()) {
                 if (!lastMap.group(group.groupId()).nodeIds().contains(id)) {
                     checkHarmless(
                             !isInformed || oracle.mayReplace(lastMap) || everSilentIds.contains(id),
                             "a replica has moved while many nodes are silent");
-                    onAction(group.groupId(), cluster.leaderId(group.groupId()), id);
+                    onAction(group.groupId(), cluster.leaderId(group.groupId()), id, REACTION_MS);
                 }
             }
         }
         lastMap = cluster.shardMap();
     }
 
-    private boolean areFaultsKnown() {
-        return hasStarted && nowUs() - faults.lastChangeUs() >= 1000L * REACTION_MS;
+    private boolean areFaultsKnown(long reactionMs) {
+        return hasStarted && nowUs() - faults.lastChangeUs() >= 1000 * reactionMs;
     }
 
-    private void onAction(int groupId, int leaderId, int targetId) {
+    private void onAction(int groupId, int leaderId, int targetId, long reactionMs) {
         actionCount++;
         lastActionMs = nowMs();
         lastActionUsByGroup.put(groupId, nowUs());
-        if (areFaultsKnown() && oracle.canCommit(lastMap.group(groupId))) {
+        if (areFaultsKnown(reactionMs) && oracle.canCommit(lastMap.group(groupId))) {
             unjudged.add(new Action(groupId, nowUs(), oracle.serviceOf(groupId)));
         }
         // The caller may be in the middle of an iteration of the node that the fault will hit.

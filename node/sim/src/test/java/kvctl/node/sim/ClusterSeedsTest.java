@@ -183,6 +183,27 @@ class ClusterSeedsTest {
         assertThat(runWithZones(920_200).violation()).isNull();
     }
 
+    /** In this seed, a departed group cannot commit its last entries, because its only other replica is full. */
+    @Test
+    @Tag("ci")
+    void A1_groupThatCannotCommitDoesNotBlockTheLargeEntriesOfOthers() {
+        assertThat(ClusterSimulationRun.run(1_100_931).violation()).isNull();
+    }
+
+    /** In this seed, a takeover follows shortly after the end of the packet loss that has caused it. */
+    @Test
+    @Tag("ci")
+    void takeoverIsNotJudgedWhileItsMeasurementsIncludeAnEarlierFault() {
+        assertThat(runWithZones(1_200_684).violation()).isNull();
+    }
+
+    /** In this seed, a node with a slow disk gets a leadership soon after it has restarted with most of its peers. */
+    @Test
+    @Tag("ci")
+    void restartedNodeIsNotExpectedToKnowAtOnceThatItIsSlow() {
+        assertThat(runWithZones(1_200_805).violation()).isNull();
+    }
+
     private static SeedResult runWithZones(long seed) {
         ClusterSize zones = new ClusterSize(0, 0, Placement.BALANCED, true);
         return ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, zones), new FaultCoverage());
