@@ -414,7 +414,7 @@ final class LeaderState {
             return null;
         }
         AppendEntries piece = createAppendEntries(index, commitIndex, pieceBytes);
-        outbox.chargePiece(progress.nodeId, piece.payloadBytes());
+        outbox.chargeEntries(progress.nodeId, piece.payloadBytes());
         reportCopyProgress(progress.nodeId, piece.payloadBytes(), outbox);
         return piece;
     }

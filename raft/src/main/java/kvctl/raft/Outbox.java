@@ -33,8 +33,11 @@ public interface Outbox {
         return tryStartPiece(groupId, to);
     }
 
-    /** Accounts for a piece that is about to be sent. */
-    default void chargePiece(int to, long bytes) {}
+    /** Accounts for a piece of missed entries that is about to be sent. */
+    default void chargeEntries(int to, long bytes) {}
+
+    /** Accounts for a chunk of a snapshot that is about to be sent. */
+    default void chargeSnapshotChunk(int to, long bytes) {}
 
     /**
      * Reports a piece of a copy, so that the writes can be slowed if they outpace it.

@@ -19,9 +19,15 @@ import org.jspecify.annotations.Nullable;
 final class PutBatcher {
     /**
      * The limit on the puts in one entry, together with the rows that they read. Beyond this size, the cost of an entry
-     * is negligible. An entry is never split, and this size crosses a link of 1 Mbit/s well within an election timeout.
+     * is negligible.
      */
     static final int MAX_BATCH_BYTES = 32 << 10;
+
+    /**
+     * The limit on the puts alone, which cross a link of 1 Mbit/s in 100 ms. An entry is never split, so a larger one would
+     * count as an oversized value, and excuse a leader's narrow uplink (HAZARDS M17).
+     */
+    static final int MAX_COMMAND_BYTES = 12 << 10;
 
     private final MultiRaft raft;
     private final BooleanSupplier doAllNodesSupportBatches;
@@ -32,6 +38,7 @@ final class PutBatcher {
         final List<byte[]> commands = new ArrayList<>();
         final List<CompletionCallback> callbacks = new ArrayList<>();
         int bytes;
+        int commandBytes;
 
         @Override
         public void onSuccess(long index, @Nullable Object reply) {
@@ -60,7 +67,9 @@ final class PutBatcher {
     void add(int groupId, byte[] command, int readBytes, CompletionCallback callback) {
         int bytes = command.length + readBytes;
         Batch batch = batchesByGroup.get(groupId);
-        if (batch == null || batch.bytes + bytes > MAX_BATCH_BYTES) {
+        if (batch == null
+                || batch.bytes + bytes > MAX_BATCH_BYTES
+                || batch.commandBytes + command.length > MAX_COMMAND_BYTES) {
             if (batch != null) {
                 propose(groupId, batch);
             }
@@ -70,6 +79,7 @@ final class PutBatcher {
         batch.commands.add(command);
         batch.callbacks.add(callback);
         batch.bytes += bytes;
+        batch.commandBytes += command.length;
     }
 
     /**

@@ -71,9 +71,16 @@ final class RaftOutbox implements Outbox {
     }
 
     @Override
-    public void chargePiece(int to, long bytes) {
+    public void chargeEntries(int to, long bytes) {
         // A piece for a full node is dropped, and must not hold up the other copies.
-        if (watermarks.freeSpaceLevelOf(to) != DiskSpaceTracker.Level.NONE) {
+        if (canStoreEntries(to)) {
+            pacer.chargeEntries(to, bytes);
+        }
+    }
+
+    @Override
+    public void chargeSnapshotChunk(int to, long bytes) {
+        if (canStoreEntries(to)) {
             pacer.chargePiece(to, bytes);
         }
     }

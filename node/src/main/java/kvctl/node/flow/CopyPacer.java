@@ -159,7 +159,7 @@ public final class CopyPacer {
 
     /**
      * Records that new entries wait for a link, which is then measured with every message. They excuse the link's delay only
-     * if single values are too large for it, or during a copy. Otherwise a leader with a narrow uplink would stay for as long as the writes
+     * if single values are too large for it, or during a snapshot or a migration. Otherwise a leader with a narrow uplink would stay for as long as the writes
      * last (HAZARDS M17).
      */
     void onWindowFull(int to) {
@@ -175,10 +175,12 @@ public final class CopyPacer {
      * A wide link also seems saturated while the peer handles large pieces.
      */
     public boolean isOnlyNarrowLink(int to) {
-        return links.containsKey(to)
-                && links.get(to).estimate.isNarrow()
-                && links.entrySet().stream()
-                        .allMatch(each -> (nowMs - each.getValue().saturatedMs < IDLE_MS) == (each.getKey() == to));
+        return links.containsKey(to) && links.get(to).estimate.isNarrow() && isOnlySaturatedLink(to);
+    }
+
+    private boolean isOnlySaturatedLink(int to) {
+        return links.entrySet().stream()
+                .allMatch(each -> (nowMs - each.getValue().saturatedMs < IDLE_MS) == (each.getKey() == to));
     }
 
     // --- Turns ---
@@ -206,17 +208,39 @@ public final class CopyPacer {
         return answersPings.test(to) && !use(to).isFast();
     }
 
-    /** Delays the next turn until a piece that is about to be sent has left, or has been acknowledged. */
+    /** Accounts for a piece of a snapshot or a migration that is about to be sent, which excuses the delay that it causes. */
     public void chargePiece(int to, long bytes) {
-        if (bytes >= MIN_MEASURED_BYTES && needsTurns(to)) {
-            long ms = use(to).transmissionMs(bytes);
-            nextTurnMs = nowMs + Math.min(MAX_TURN_MS, ms + ms / 4);
+        if (delayNextTurn(to, bytes)) {
             lastPieceMs = nowMs;
-            firstIdOfTurn = nextId;
-            repliesOfTurn = 0;
-            if (use(to).isSaturated()) {
-                onLinkFull.onLinkFull(to, ms);
-            }
+            excuseIfSaturated(to, bytes);
+        }
+    }
+
+    /**
+     * Accounts for entries that a follower has missed. They excuse no delay while other links are saturated too, because the
+     * leader's own uplink may then keep the follower behind forever, and a successor would lose no progress (HAZARDS M17).
+     */
+    public void chargeEntries(int to, long bytes) {
+        if (delayNextTurn(to, bytes) && isOnlySaturatedLink(to)) {
+            excuseIfSaturated(to, bytes);
+        }
+    }
+
+    /** Delays the next turn until a piece has left, or has been acknowledged. Returns false if it needs no turn. */
+    private boolean delayNextTurn(int to, long bytes) {
+        if (bytes < MIN_MEASURED_BYTES || !needsTurns(to)) {
+            return false;
+        }
+        long ms = use(to).transmissionMs(bytes);
+        nextTurnMs = nowMs + Math.min(MAX_TURN_MS, ms + ms / 4);
+        firstIdOfTurn = nextId;
+        repliesOfTurn = 0;
+        return true;
+    }
+
+    private void excuseIfSaturated(int to, long bytes) {
+        if (use(to).isSaturated()) {
+            onLinkFull.onLinkFull(to, use(to).transmissionMs(bytes));
         }
     }
 

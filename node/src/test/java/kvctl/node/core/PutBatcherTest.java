@@ -69,7 +69,7 @@ class PutBatcherTest {
 
     @Test
     void batchEndsAtItsSizeLimit() {
-        String large = "x".repeat(PutBatcher.MAX_BATCH_BYTES * 2 / 5);
+        String large = "x".repeat(PutBatcher.MAX_COMMAND_BYTES * 2 / 5);
         node.send(IntStream.range(0, 4).mapToObj(i -> put("k" + i, large)).toArray(Request[]::new));
         assertThat(node.lastEntryTexts(2)).containsExactly("2 puts", "2 puts");
     }

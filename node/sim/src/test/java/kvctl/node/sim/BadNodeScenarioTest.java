@@ -410,18 +410,42 @@ public class BadNodeScenarioTest {
         }
     }
 
-    /** The writes need 200 kB per second, so they fill the uplink, while the window keeps its round trip short. */
-    @Test
-    void M17_leaderWhoseNarrowUplinkIsFilledByWritesIsReplaced() {
+    /**
+     * The writes need 200 kB per second, so they fill the uplink, while the window keeps its round trip short. A follower
+     * that has missed entries can never catch up over that uplink.
+     */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 400, 3_000})
+    void M17_leaderWhoseNarrowUplinkIsFilledByWritesIsReplaced(int followerOutageMs) {
         startWithLeaderN1();
-        for (int ms = 0; ms < 2_000 + PROMISED_MS; ms += 20) {
-            if (ms == 2_000) {
-                cluster.server(1).uplink().setRate(125_000);
-            }
+        writeLargeValuesFor(2_000);
+        cluster.network().cutLink(1, 3);
+        writeLargeValuesFor(followerOutageMs);
+        cluster.healLinks();
+        cluster.server(1).uplink().setRate(125_000);
+        writeLargeValuesFor(PROMISED_MS);
+        assertThat(cluster.leaderId(1)).isNotEqualTo(1);
+    }
+
+    /** The follower's own link is the obstacle, which another leader would not remove. */
+    @Test
+    void M18_followerThatCatchesUpOverTheOnlyFullLinkMovesNoLeader() {
+        startWithLeaderN1();
+        cluster.crashNode(3);
+        writeLargeValuesFor(30_000);
+        cluster.servers().forEach(server -> server.uplink().setRate(125_000));
+        cluster.startNode(3);
+        cluster.runFor(PROMISED_MS);
+        assertThat(cluster.server(3).core().raftStatus(1).lastLogIndex())
+                .isLessThan(cluster.server(1).core().raftStatus(1).lastLogIndex());
+        assertThat(log).noneMatch(line -> line.contains(" asks "));
+    }
+
+    private void writeLargeValuesFor(long durationMs) {
+        for (int ms = 0; ms < durationMs; ms += 20) {
             var unused = admin.putAsync(KEY, new byte[2_000]);
             cluster.runFor(20);
         }
-        assertThat(cluster.leaderId(1)).isNotEqualTo(1);
     }
 
     /** Starts to send a snapshot from n1 to the learner n4, which takes more than 20 seconds. */
