@@ -138,6 +138,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
                     ExitCode.UNREACHABLE,
                     "Not compared: " + String.join(" ", errorsByNode.values()),
                     "if " + node + " was stopped or killed, kvctl start " + node + " starts it\n"
+                            + "if its link is slow or full, use a longer --timeout\n"
                             + "otherwise, kvctl cluster logs " + node + " shows whether it found corrupt data;"
                             + " kvctl cluster repair " + node + " makes it copy everything from the others");
         }
