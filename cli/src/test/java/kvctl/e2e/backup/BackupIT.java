@@ -135,7 +135,7 @@ final class BackupIT {
 
         overwriteStoredRow("n2", "k:7", false);
         assertThat(kvctl.run("cluster", "verify").assertExitCode(4).err())
-                .contains("Not compared: n2 ", "kvctl cluster repair n2 makes it copy");
+                .contains("Not compared: n2 ", "a longer --timeout", "kvctl cluster repair n2 makes it copy");
         // Like "cluster verify", "cluster repair" waits for a node that is still starting (n1), because the node being
         // repaired (n2) may have no other replica to copy from.
         kvctl.run("-e", "restart n1 --wait 0", "-e", "cluster repair n2").assertSuccess();

@@ -58,6 +58,7 @@ public final class LoadCaseProgram {
     private final RequestProbe probe;
     private final BackgroundJobs jobs;
     private final LastingFaults faults;
+    private long loadStartMs;
     private long startTerm;
     private long elections;
     private long peakTableBytes;
@@ -102,13 +103,16 @@ public final class LoadCaseProgram {
     }
 
     private long liveBytes() {
-        return (long) test.preloadedKeys() * LoadCase.PRELOADED_VALUE_BYTES + load.insertedBytes();
+        return (long) test.preloadedKeys() * LoadCase.PRELOADED_VALUE_BYTES
+                + load.insertedBytes()
+                + load.unexpiredBytes(nowMs() - loadStartMs);
     }
 
     private String run() throws InterruptedException {
         prepareCluster();
         faults.prepare();
         long thinkTimeMs = test.thinkTimeMs();
+        loadStartMs = nowMs();
         load.start(
                 test.clientCount(),
                 thinkTimeMs == 0

@@ -22,6 +22,7 @@ public final class SustainedLoad {
     /** The number of preloaded keys that are overwritten, or read from the cache. */
     public static final int HOT_KEYS = 1_000;
 
+    private static final Duration TTL = Duration.ofSeconds(1);
     private static final int APPENDS_PER_KEY = 4;
     private static final int SCAN_ROWS = 4;
     private static final int ROW_OVERHEAD_BYTES = 100;
@@ -130,7 +131,7 @@ public final class SustainedLoad {
             case OVERWRITES -> client.putAsync(hotKey(request), value);
             case INSERTS -> client.putAsync(newKey(request), value);
             case APPENDS -> client.appendAsync(newKey(request / APPENDS_PER_KEY), value);
-            case EXPIRING_INSERTS -> client.putAsync(newKey(request), value, Duration.ofSeconds(1));
+            case EXPIRING_INSERTS -> client.putAsync(newKey(request), value, TTL);
             case TRANSACTIONS -> client.txnAsync(Txn.of(Txn.Write.put(hotKey(request), value)));
             case SCANS -> {
                 long from = keys.choose(request, keys.preloaded());
@@ -151,6 +152,13 @@ public final class SustainedLoad {
 
     public long completedRequests() {
         return completed.get();
+    }
+
+    /** Returns the average size of the rows that have not expired yet, given the time for which the load has run. */
+    public long unexpiredBytes(long elapsedMs) {
+        long rows =
+                kind == Kind.EXPIRING_INSERTS ? sent.get() * TTL.toMillis() / Math.max(TTL.toMillis(), elapsedMs) : 0;
+        return rows * (value.length + ROW_OVERHEAD_BYTES);
     }
 
     /** Returns an upper bound on the data that the load has added for good. */
