@@ -414,7 +414,7 @@ final class LeaderState {
             return null;
         }
         AppendEntries piece = createAppendEntries(index, commitIndex, pieceBytes);
-        outbox.chargeEntries(progress.nodeId, piece.payloadBytes());
+        outbox.chargePiece(progress.nodeId, piece.payloadBytes(), log.members().hasVoterOnNode(progress.nodeId));
         reportCopyProgress(progress.nodeId, piece.payloadBytes(), outbox);
         return piece;
     }

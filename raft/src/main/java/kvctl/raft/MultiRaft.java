@@ -490,7 +490,7 @@ public final class MultiRaft {
             replica.raft.leaderState().progressOf(to).onSnapshotChunkSent(nowMs, request.round());
             Message chunk = mayReadSnapshot(replica, to) ? replica.nextSnapshotMessage(request, outbox) : null;
             if (chunk != null) {
-                outbox.chargeSnapshotChunk(to, chunk.payloadBytes());
+                outbox.chargePiece(to, chunk.payloadBytes(), false);
                 outbox.send(replica.groupId, to, chunk);
                 replica.raft.leaderState().reportCopyProgress(to, chunk.payloadBytes(), outbox);
             }

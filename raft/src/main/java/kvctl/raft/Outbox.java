@@ -33,11 +33,12 @@ public interface Outbox {
         return tryStartPiece(groupId, to);
     }
 
-    /** Accounts for a piece of missed entries that is about to be sent. */
-    default void chargeEntries(int to, long bytes) {}
-
-    /** Accounts for a chunk of a snapshot that is about to be sent. */
-    default void chargeSnapshotChunk(int to, long bytes) {}
+    /**
+     * Accounts for a piece that is about to be sent.
+     *
+     * @param isMissedByVoter true for entries that a voter has missed; false for a snapshot, or the entries of a learner
+     */
+    default void chargePiece(int to, long bytes, boolean isMissedByVoter) {}
 
     /**
      * Reports a piece of a copy, so that the writes can be slowed if they outpace it.

@@ -36,7 +36,7 @@ final class JobsUnderLoadIT {
     private static final int HOSTS = 4;
     private static final long CASE_TIMEOUT_S = 300;
 
-    /** The cases that run in CI. Release a79a1d0e fails each of them for a different reason. */
+    /** The cases that run in CI. Each covers a different way in which a job or its clients have stalled. */
     private static final List<String> SAMPLE = List.of(
             "NEW_REPLICA/OVERWRITES",
             "NONE/UNCACHED_READS",

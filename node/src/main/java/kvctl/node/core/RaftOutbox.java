@@ -71,16 +71,13 @@ final class RaftOutbox implements Outbox {
     }
 
     @Override
-    public void chargeEntries(int to, long bytes) {
-        // A piece for a full node is dropped, and must not hold up the other copies.
-        if (canStoreEntries(to)) {
-            pacer.chargeEntries(to, bytes);
+    public void chargePiece(int to, long bytes, boolean isMissedByVoter) {
+        if (!canStoreEntries(to)) {
+            return; // A piece for a full node is dropped, and must not hold up the other copies.
         }
-    }
-
-    @Override
-    public void chargeSnapshotChunk(int to, long bytes) {
-        if (canStoreEntries(to)) {
+        if (isMissedByVoter) {
+            pacer.chargeMissedEntries(to, bytes);
+        } else {
             pacer.chargePiece(to, bytes);
         }
     }

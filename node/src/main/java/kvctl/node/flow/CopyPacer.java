@@ -158,9 +158,9 @@ public final class CopyPacer {
     }
 
     /**
-     * Records that new entries wait for a link, which is then measured with every message. They excuse the link's delay only
-     * if single values are too large for it, or during a snapshot or a migration. Otherwise a leader with a narrow uplink would stay for as long as the writes
-     * last (HAZARDS M17).
+     * Records that new entries wait for a link, which is then measured with every message. They excuse the link's delay
+     * only if single values are too large for it, or while a replica or a shard is copied. Otherwise a leader with a
+     * narrow uplink would stay for as long as the writes last (HAZARDS M17).
      */
     void onWindowFull(int to) {
         LinkEstimate estimate = use(to);
@@ -208,7 +208,10 @@ public final class CopyPacer {
         return answersPings.test(to) && !use(to).isFast();
     }
 
-    /** Accounts for a piece of a snapshot or a migration that is about to be sent, which excuses the delay that it causes. */
+    /**
+     * Accounts for a piece of a snapshot, a migration or a learner's log that is about to be sent. It excuses the delay
+     * that it causes.
+     */
     public void chargePiece(int to, long bytes) {
         if (delayNextTurn(to, bytes)) {
             lastPieceMs = nowMs;
@@ -217,10 +220,10 @@ public final class CopyPacer {
     }
 
     /**
-     * Accounts for entries that a follower has missed. They excuse no delay while other links are saturated too, because the
+     * Accounts for entries that a voter has missed. They excuse no delay while other links are saturated too, because the
      * leader's own uplink may then keep the follower behind forever, and a successor would lose no progress (HAZARDS M17).
      */
-    public void chargeEntries(int to, long bytes) {
+    public void chargeMissedEntries(int to, long bytes) {
         if (delayNextTurn(to, bytes) && isOnlySaturatedLink(to)) {
             excuseIfSaturated(to, bytes);
         }

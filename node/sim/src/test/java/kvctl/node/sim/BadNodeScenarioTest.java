@@ -441,6 +441,21 @@ public class BadNodeScenarioTest {
         assertThat(log).noneMatch(line -> line.contains(" asks "));
     }
 
+    /** All uplinks are equally narrow, so a takeover would only lift the limit on the writers that lets the copy finish. */
+    @Test
+    void M18_learnerThatCatchesUpFromTheLogUnderLoadMovesNoLeader() {
+        start("nodes: 4\ncontroller: [n4]\ngroups: {g1: [n1, n2, n3]}");
+        pin(1, 1);
+        writeLargeValuesFor(20_000);
+        cluster.servers().forEach(server -> server.uplink().setRate(250_000));
+        SustainedLoad.Keys keys = new SustainedLoad.Keys(List.of("k"), 0, SustainedLoad.Order.ASCENDING);
+        new SustainedLoad(cluster.newClient().kv(), SustainedLoad.Kind.INSERTS, keys, 8_000).start(8, Runnable::run);
+        SimAdmin.reconfigure(
+                cluster, new Change.Place(List.of(new Change.Placed("g1", cluster.nodeIds()))), PROMISED_MS);
+        SimAdmin.awaitDesiredMembership(cluster, 3 * PROMISED_MS);
+        assertThat(log).noneMatch(line -> line.contains(" asks "));
+    }
+
     private void writeLargeValuesFor(long durationMs) {
         for (int ms = 0; ms < durationMs; ms += 20) {
             var unused = admin.putAsync(KEY, new byte[2_000]);
