@@ -91,7 +91,9 @@ final class RetryPolicy {
                 long durationMs = nowMs - attempt.sentMs;
                 boolean isCostlyToRepeat =
                         call.largeBytes > 0 || call.isWrite && durationMs >= config.failoverTimeoutMs();
-                if (isCostlyToRepeat && FlowController.isTooLateToSend(call, durationMs, nowMs)) {
+                // The wait at a leader that names its successor does not predict that of the next attempt.
+                boolean isOverloaded = refused.leaderId() == 0;
+                if (isCostlyToRepeat && isOverloaded && FlowController.isTooLateToSend(call, durationMs, nowMs)) {
                     yield Action.GIVE_UP;
                 }
                 // A node whose loop is stalled does not notice that it has been replaced (HAZARDS M17).

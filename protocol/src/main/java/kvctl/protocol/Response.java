@@ -301,8 +301,8 @@ public sealed interface Response {
      *
      * @param code the type of error
      * @param message a single human-readable line
-     * @param leaderId the id of the group's leader, or 0 if unknown. SESSION_EXPIRED uses this field differently; see
-     *     {@link #expired}
+     * @param leaderId the id of the group's leader, or 0 if unknown. With BUSY, it is the target of a leadership
+     *     transfer, or else 0. SESSION_EXPIRED uses this field differently; see {@link #expired}
      */
     record Refused(Code code, String message, int leaderId) implements Response {
         private static final long MINUTE_MS = 60_000;

@@ -71,6 +71,19 @@ class LargeWriteFlowControlTest {
     }
 
     @Test
+    void writeThatIsRejectedForALeadershipTransferAfterALongWaitIsSentAgain() {
+        long transferEndMs = net.nowMs + 1550;
+        cluster.interceptor = (nodeId, request) -> nodeId == 1 && net.nowMs < transferEndMs
+                ? new Response.Refused(Response.Code.BUSY, "Transferring.", 2)
+                : null;
+        net.schedule(1500, () -> net.resumeNode(net.nodeState(1)));
+
+        net.awaitResult(client.appendAsync(KEY, KEY));
+
+        assertThat(net.nowMs).isGreaterThanOrEqualTo(transferEndMs);
+    }
+
+    @Test
     void writeThatIsRejectedAfterALongWaitIsNotSentAgain() {
         cluster.interceptor = (nodeId, request) -> nodeId == 1 && request instanceof Request.Append
                 ? new Response.Refused(Response.Code.BUSY, "Overloaded.", 0)

@@ -276,6 +276,10 @@ final class LeaderState {
                         && uncommittedBytes + proposalBytes > config.limits().maxUncommittedBytes());
     }
 
+    int transferTarget() {
+        return transferTarget;
+    }
+
     void onEntryAppended(Entry entry) {
         uncommittedBytes += entry.sizeBytes();
         appendedBytes += entry.sizeBytes();

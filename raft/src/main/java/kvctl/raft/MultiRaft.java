@@ -546,6 +546,13 @@ public final class MultiRaft {
         return replica == null ? HardState.NO_NODE : replica.raft.leaderId();
     }
 
+    /** Returns the node to which this node is transferring the group's leadership, or 0 if there is none. */
+    public int transferTargetId(int groupId) {
+        Replica replica = replicas.get(groupId);
+        LeaderState leaderState = replica == null ? null : replica.raft.leaderState();
+        return leaderState == null ? HardState.NO_NODE : leaderState.transferTarget();
+    }
+
     /**
      * Returns true if this node is the group's leader and has applied an entry of its own term, and therefore all
      * entries from earlier terms.

@@ -330,11 +330,22 @@ final class WriteHandler implements RequestCallback.Handler {
         int groupId = callback.groupId();
         Response response = switch (reason) {
             case NOT_LEADER, TOO_OLD -> leaders.notLeaderRejection(groupId);
-            case TOO_BUSY -> groups.tooBusyRejection(groupId);
+            case TOO_BUSY -> busyRejection(groupId);
             case LOST_LEADERSHIP -> lostLeadershipRejection(groupId);
             case STOPPED -> new Refused(Code.STOPPING, self.name() + " is stopping.", 0);
         };
         callback.pending().respond(response);
+    }
+
+    /** A leadership transfer is no overload, so its rejection names the successor, and the client tries again. */
+    private Refused busyRejection(int groupId) {
+        int successorId = raft.transferTargetId(groupId);
+        if (successorId == 0) {
+            return groups.tooBusyRejection(groupId);
+        }
+        String message = "%s is transferring its leadership to %s."
+                .formatted(leaders.groupName(groupId), leaders.nodeName(successorId));
+        return new Refused(Code.BUSY, message, successorId);
     }
 
     private Refused lostLeadershipRejection(int groupId) {

@@ -114,7 +114,7 @@ final class DirectReadChecker {
     }
 
     /** A response sink that never applies backpressure. */
-    private interface UnboundedSink extends PendingRequest.ResponseSink {
+    interface UnboundedSink extends PendingRequest.ResponseSink {
         @Override
         default boolean isFull() {
             return false;

@@ -12,6 +12,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
+import kvctl.node.flow.PendingRequest;
 import kvctl.node.placement.PlacementManager;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
@@ -454,6 +455,20 @@ public class BadNodeScenarioTest {
                 cluster, new Change.Place(List.of(new Change.Placed("g1", cluster.nodeIds()))), PROMISED_MS);
         SimAdmin.awaitDesiredMembership(cluster, 3 * PROMISED_MS);
         assertThat(log).noneMatch(line -> line.contains(" asks "));
+    }
+
+    @Test
+    void A1_writeDuringALeadershipTransferIsToldTheSuccessor() {
+        startWithLeaderN1();
+        cluster.network().cutLink(1, 2);
+        var unused = admin.admin().transferLeadershipAsync(1, 2);
+        cluster.runFor(10);
+        CompletableFuture<Response> reply = new CompletableFuture<>();
+        DirectReadChecker.UnboundedSink sink = (pending, response) -> reply.complete(response);
+        Request put = new Request.Put(new Request.Tag(1, 9, 1, 1), KEY, KEY);
+        cluster.server(1).submitRequest(new PendingRequest(sink, 1, put, Long.MAX_VALUE, 100));
+        assertThat(cluster.await(reply, PROMISED_MS))
+                .isEqualTo(new Response.Refused(Response.Code.BUSY, "g1 is transferring its leadership to n2.", 2));
     }
 
     private void writeLargeValuesFor(long durationMs) {
