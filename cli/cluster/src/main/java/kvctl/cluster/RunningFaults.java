@@ -9,6 +9,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
@@ -188,8 +189,12 @@ public final class RunningFaults {
                 questions.add(new Question(node.name(), new Request.InjectFault(id, text, nodeRules, forMs, seed)));
             }
         }
+        Set<String> stoppingNodes = findNodesThatWillStop(fault);
         Set<String> unresponsive = new TreeSet<>();
         for (Answer answer : asker.ask(questions)) {
+            if (answer.isSilent() && !answer.mayStillEnforce() && stoppingNodes.contains(answer.node())) {
+                continue; // The fault has already taken effect.
+            }
             if (answer.isSilent()) {
                 unresponsive.add(answer.node());
             } else if (answer.problem() != null) {
@@ -205,6 +210,18 @@ public final class RunningFaults {
                     "kvctl status");
         }
         return unresponsive;
+    }
+
+    /** Returns the running nodes whose disks the fault makes fail. Their next sync may stop them before they respond. */
+    private Set<String> findNodesThatWillStop(FaultSpec fault) {
+        List<Question> questions = fault.rules().stream()
+                .filter(rule -> rule instanceof Fault.FailingDisk)
+                .map(rule -> new Question(nodesAffectedByRule(rule).get(0), new Request.ListFaults()))
+                .toList();
+        return asker.ask(questions).stream()
+                .filter(answer -> !answer.isSilent())
+                .map(Answer::node)
+                .collect(Collectors.toSet());
     }
 
     /**
