@@ -155,7 +155,7 @@ final class CommandCompatibilityIT {
     private void compareScript(FaultScript script) throws Exception {
         String line = CliText.quoteForShell(List.of("kvctl", "-f", script.file().toString()));
         // The scripts' expect commands rely on the default output format.
-        int exitCode = compare(script.toString(), 1, release -> List.of(release.runInShell(line, "auto")));
+        int exitCode = compare(script.toString(), MAX_ATTEMPTS, release -> List.of(release.runInShell(line, "auto")));
         softly.assertThat(exitCode).as("exit code of %s", script).isZero();
     }
 
@@ -172,8 +172,8 @@ final class CommandCompatibilityIT {
         List<String> differences = changes.stream().distinct().toList();
         List<String> intended = INTENDED_DIFFERENCES.getOrDefault(name, List.of());
         if (attempts > 1 && !differences.equals(intended)) {
-            previous.prepare("wait healthy");
-            current.prepare("wait healthy");
+            previous.prepare("mend --wait 120s", "wait healthy");
+            current.prepare("mend --wait 120s", "wait healthy");
             return compare(name, attempts - 1, step);
         }
         softly.assertThat(differences)
