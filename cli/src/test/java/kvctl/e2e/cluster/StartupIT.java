@@ -12,6 +12,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.e2e.KvctlRunner;
 import kvctl.node.topology.Topology;
+import kvctl.platform.HardStateSlots;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -74,9 +75,10 @@ final class StartupIT {
     @Tag("soak")
     void partialStartIsNotSuggestedIfNoDataGroupWouldHaveQuorum() throws Exception {
         Path file = writeTopology("nodes: { a: , b: }\ncontroller: [b]\ngroups: { g1: [a] }");
-        Path nodeDir = kvctl.clusterDir("demo").dataDir("a").getParent();
-        Files.writeString(Files.createDirectories(nodeDir).resolve("origin"), "of another cluster");
-        assertThat(kvctl.run("cluster", "up", "-d", "-f", file.toString(), KvctlRunner.FAST_STARTUP_ARG)
+        kvctl.startCluster("-f", file.toString());
+        kvctl.run("cluster", "down").assertSuccess();
+        Files.writeString(kvctl.clusterDir("demo").dataDir("a").resolve(HardStateSlots.FILE_NAME), "damaged");
+        assertThat(kvctl.run("cluster", "up", "-d", KvctlRunner.FAST_STARTUP_ARG)
                         .assertExitCode(8)
                         .err())
                 .contains("a did not start: ")

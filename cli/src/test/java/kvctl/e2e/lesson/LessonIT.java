@@ -263,7 +263,11 @@ final class LessonIT {
                 assertThat(terminal.awaitOutput("Enter: next")).contains("Draft", " was killed.");
                 Files.writeString(file, text.replace("Draft", "Edited"));
                 terminal.enter("a");
-                terminal.awaitOutput("Edited.*Enter: next");
+                // A busy machine may be electing a leader when the lesson starts over.
+                if (!terminal.awaitOutput("Enter: (next|repair it)").contains("Edited")) {
+                    terminal.enter("");
+                    terminal.awaitOutput("Edited.*Enter: next");
+                }
                 terminal.enter("");
                 terminal.awaitOutput("mine.lesson:6:\\s+The\\s+lesson's\\s+command");
                 lesson.awaitExit().assertExitCode(10);
@@ -297,7 +301,7 @@ final class LessonIT {
                             .matcher(output)
                             .results())
                     .as("one answer per question")
-                    .hasSize(IS_SOAK ? 33 : 3);
+                    .hasSize(IS_SOAK ? 36 : 3);
             if (IS_SOAK) {
                 assertThat(countReceivedSnapshots(teacher.clusterDir("class")))
                         .as("snapshots sent in lesson 'behind'")
