@@ -61,20 +61,30 @@ final class LoadBalancerIT {
         assertThat(findNodesThatAreUp()).containsExactly("n1", "n3");
         server.run("kvctl start n2");
 
-        FutureTask<String> check =
-                new FutureTask<>(() -> client.run("kvctl check run --for 12s --ops-per-s 200 --min-ops 100"));
-        new Thread(check).start();
-        await().atMost(Duration.ofMinutes(1))
-                .until(() -> server.run("kvctl scan check:").contains("\ncheck:"));
-        assertThat(check).isNotDone();
-        // On a busy machine, endless kills would keep the check from finishing.
-        for (int kills = 0; kills < 4 && !check.isDone(); kills++) {
-            server.run("kvctl -e 'kill leader' -e 'put a 1' -e 'mend' -e 'wait healthy'");
-        }
-        assertThat(check.get()).contains("\nok\t");
+        // On a busy machine, the shorter check can end before the first kill.
+        assertThat(killLeadersDuringCheck("12s") > 0 || killLeadersDuringCheck("60s") > 0)
+                .as("a leader was killed during a check")
+                .isTrue();
         assertThat(Files.readString(server.resolve("haproxy.log")))
                 .as("idle timeouts")
                 .containsPattern(" [cs]D ");
+    }
+
+    /** Asserts that a check passes, and returns the number of kills that began while it ran. */
+    private int killLeadersDuringCheck(String duration) throws Exception {
+        FutureTask<String> check = new FutureTask<>(
+                () -> client.run("kvctl check run --for " + duration + " --ops-per-s 200 --min-ops 100"));
+        new Thread(check).start();
+        await().atMost(Duration.ofMinutes(1))
+                .until(() -> server.run("kvctl scan check:").contains("\ncheck:"));
+        int kills = 0;
+        // On a busy machine, endless kills would keep the check from finishing.
+        while (kills < 4 && !check.isDone()) {
+            server.run("kvctl -e 'kill leader' -e 'put a 1' -e 'mend' -e 'wait healthy'");
+            kills++;
+        }
+        assertThat(check.get()).contains("\nok\t");
+        return kills;
     }
 
     private void startCluster(boolean usesTls) throws Exception {

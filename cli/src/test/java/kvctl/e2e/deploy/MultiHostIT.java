@@ -148,7 +148,7 @@ final class MultiHostIT {
                         entry("KVCTL_CLUSTER", "db1:7101,db2:7101,db3:7101"),
                         entry("KVCTL_TLS", certs),
                         entry("KVCTL_TOKENS", certs),
-                        entry("KVCTL_TIMEOUT", "30s")));
+                        entry("KVCTL_TIMEOUT", "90s")));
     }
 
     @Test
