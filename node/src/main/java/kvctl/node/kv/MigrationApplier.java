@@ -172,6 +172,7 @@ final class MigrationApplier {
 
     private void installChunk(ShardMetadata shard, ShardChunk chunk) {
         boolean[] hasCounters = {false};
+        WatchEventBuffer.ShardEventBuffer earlierEvents = shard.local.events;
         try {
             MigrationChunkCodec.read(chunk.rows(), new MigrationChunkCodec.ChunkRecordVisitor() {
                 @Override
@@ -194,7 +195,9 @@ final class MigrationApplier {
                 @Override
                 public void visitClockAndWatchEvents(long timeMs, WatchEventBuffer.RecentEventBatch events) {
                     shard.timeMs = timeMs;
-                    shard.local.events = new WatchEventBuffer.ShardEventBuffer(events.completeAfter());
+                    boolean hasGap = earlierEvents.lastVersion() != events.completeAfter();
+                    shard.local.events =
+                            hasGap ? new WatchEventBuffer.ShardEventBuffer(events.completeAfter()) : earlierEvents;
                     events.events().forEach(event -> keys.publishWatchEvent(shard, event));
                 }
 

@@ -28,9 +28,6 @@ final class MigrationChunkCodec {
     private static final int TIME = 6;
     private static final int UPGRADED = 7;
 
-    /** The maximum size of the recent watch events that migrate with a shard. */
-    private static final int MAX_EVENT_BYTES = 256 << 10;
-
     /**
      * Receives the decoded records of a chunk. A {@code plainKey} has no shard prefix, and a null {@code row} means
      * that the row was deleted.
@@ -47,8 +44,8 @@ final class MigrationChunkCodec {
         void visitShardCounters(BytesReader counters) throws ProtocolException;
 
         /**
-         * Receives the shard clock and the recent watch events of a shard that has used timestamps or TTLs. This record
-         * follows the counters.
+         * Receives the shard clock and the recent watch events of a shard that has used timestamps or TTLs. In the last
+         * chunk, this record follows the counters. In an earlier chunk, it has only events, and the time is 0.
          */
         void visitClockAndWatchEvents(long timeMs, WatchEventBuffer.RecentEventBatch events);
 
@@ -76,14 +73,14 @@ final class MigrationChunkCodec {
             out.u8(UPGRADED);
             out.varint(shard.versionFloor);
         }
-        if (shard.hasUsedTimestampsOrTtls()) {
-            WatchEventBuffer.RecentEventBatch tail = shard.local.events.eventsForMigration(MAX_EVENT_BYTES);
-            out.u8(TIME);
-            out.varint(shard.timeMs);
-            out.varint(tail.completeAfter());
-            out.varint(tail.events().size());
-            tail.events().forEach(event -> event.write(out));
-        }
+    }
+
+    static void writeClockAndWatchEvents(BytesWriter out, long timeMs, WatchEventBuffer.RecentEventBatch batch) {
+        out.u8(TIME);
+        out.varint(timeMs);
+        out.varint(batch.completeAfter());
+        out.varint(batch.events().size());
+        batch.events().forEach(event -> event.write(out));
     }
 
     private static WatchEventBuffer.RecentEventBatch readWatchEvents(BytesReader in) throws ProtocolException {

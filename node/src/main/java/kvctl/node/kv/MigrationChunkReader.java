@@ -6,10 +6,11 @@ import kvctl.protocol.BytesWriter;
 import kvctl.storage.GroupTables;
 import kvctl.storage.common.DiskWaitTimer;
 import kvctl.storage.common.Prefetch;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a migrating shard in chunks: first its rows in key order, then the rows that were modified in the meantime, in
- * change log order (HAZARDS G6, G14).
+ * change log order (HAZARDS G6, G14). The recent watch events follow once the shard is frozen.
  *
  * <p>Each chunk may come from any replica that has applied the COPY command, even one that lags behind the replica that
  * supplied the previous chunk. A row that is older than the target's copy, or that missed a write, is corrected by a
@@ -22,6 +23,15 @@ final class MigrationChunkReader {
 
     /** Each skipped row counts with at least this size, which limits their number. */
     private static final int MIN_SKIPPED_ROW_BYTES = 1 << 10;
+
+    /** The maximum size of the recent watch events that migrate with a shard. */
+    private static final int MAX_EVENT_BYTES = 256 << 10;
+
+    /**
+     * The factor by which watch events may exceed the size of a chunk. No group serves the shard while they migrate, so
+     * only a narrow link needs more than one chunk for them (HAZARDS A14).
+     */
+    private static final long EVENT_CHUNK_FACTOR = 4;
 
     private final GroupTables.Table kv;
     private final GroupTables.Table sessions;
@@ -89,10 +99,18 @@ final class MigrationChunkReader {
         long changesLeft =
                 copyingRows ? Integer.MAX_VALUE : Math.max(0, shard.lastChangeNumber - cursor.changeNumber());
         boolean last = changesLeft == 0 && shard.status == ShardState.Status.FROZEN;
+        WatchEventBuffer.RecentEventBatch events = last ? readWatchEvents(shard, cursor, maxBytes) : null;
+        if (events != null && shard.local.events.hasEventsAfter(events.lastVersion())) {
+            cursor = cursor.withEventVersion(events.lastVersion());
+            last = false;
+        }
         if (last) {
             MigrationChunkCodec.writeShardMetadata(out, shard, counts.exact(shard));
         } else {
             counts.prepareExact(shard);
+        }
+        if (events != null) {
+            MigrationChunkCodec.writeClockAndWatchEvents(out, last ? shard.timeMs : 0, events);
         }
         long totalBytes = ShardCounts.estimate(shard).bytes();
         long copied =
@@ -108,6 +126,16 @@ final class MigrationChunkReader {
                         copied,
                         totalBytes)
                 .fillChecksum();
+    }
+
+    /** Returns the next watch events, or null if the shard has the format of releases that cannot decode them. */
+    private static WatchEventBuffer.@Nullable RecentEventBatch readWatchEvents(
+            ShardMetadata shard, MigrationCursor cursor, int maxBytes) {
+        if (!shard.hasUsedTimestampsOrTtls()) {
+            return null;
+        }
+        return shard.local.events.eventsForMigration(
+                cursor.eventVersion(), MAX_EVENT_BYTES, EVENT_CHUNK_FACTOR * maxBytes);
     }
 
     /** Prepares a call of {@link #read}. Changed rows are recent, and therefore usually in memory. */

@@ -1,5 +1,6 @@
 package kvctl.node.kv;
 
+import java.nio.ByteBuffer;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
@@ -12,7 +13,8 @@ import kvctl.protocol.ProtocolException;
  * @param changeNumber while rows are being copied, a change that was included in every state from which rows have been
  *     read so far; afterwards, the last change that has been copied
  * @param copiedBytes the size of the keys and values copied so far
- * @param position the smallest key, without its shard prefix, that has not been copied yet; empty in the last phase
+ * @param position the smallest key, without its shard prefix, that has not been copied yet. In the last phase, it is
+ *     empty, or the version up to which watch events have been copied (8 bytes), which older releases ignore.
  */
 record MigrationCursor(Phase phase, long changeNumber, long copiedBytes, byte[] position) {
     private static final byte[] EMPTY = new byte[0];
@@ -41,6 +43,16 @@ record MigrationCursor(Phase phase, long changeNumber, long copiedBytes, byte[] 
 
     MigrationCursor withChangeNumber(long newChangeNumber) {
         return new MigrationCursor(phase, newChangeNumber, copiedBytes, position);
+    }
+
+    /** Returns the version up to which watch events have been copied, or 0. Only the last phase has one. */
+    long eventVersion() {
+        return position.length == Long.BYTES ? ByteBuffer.wrap(position).getLong() : 0;
+    }
+
+    MigrationCursor withEventVersion(long version) {
+        return withPosition(
+                copiedBytes, ByteBuffer.allocate(Long.BYTES).putLong(version).array());
     }
 
     byte[] toBytes() {

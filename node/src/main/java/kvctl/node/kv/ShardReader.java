@@ -282,7 +282,7 @@ public final class ShardReader {
         return shard.local.events.readPage(watch, after, groupId, tables.lastApplied());
     }
 
-    /** Returns the recent events of a shard for a watch. A restore, a migration or a snapshot replaces the object. */
+    /** Returns the recent events of a shard for a watch. A gap in the events, as after a restore, replaces the object. */
     public WatchEventBuffer.ShardEventBuffer eventHistory(int shardId) {
         keys.enableWatchHistory();
         return shards.getOrDefault(shardId).local.events;

@@ -94,11 +94,17 @@ public final class WatchEventBuffer {
     }
 
     /**
-     * The most recent events of a shard, in version order.
+     * Consecutive events of a shard, in version order.
      *
      * @param completeAfter the version after which no event is missing
      */
-    record RecentEventBatch(List<KeyEvent> events, long completeAfter) {}
+    record RecentEventBatch(List<KeyEvent> events, long completeAfter) {
+        long lastVersion() {
+            return events.isEmpty()
+                    ? completeAfter
+                    : events.get(events.size() - 1).version();
+        }
+    }
 
     /**
      * Creates an empty event buffer.
@@ -323,7 +329,7 @@ public final class WatchEventBuffer {
             List<KeyEvent> events = new ArrayList<>();
             long pageBytes = 0;
             long upTo = afterVersion;
-            for (BufferedEvent each : newestEvents(afterVersion, Long.MAX_VALUE)) {
+            for (BufferedEvent each : eventsAfter(afterVersion)) {
                 if (pageBytes >= maxBytes && each.version != upTo) {
                     break;
                 }
@@ -337,31 +343,33 @@ public final class WatchEventBuffer {
         }
 
         /**
-         * Returns the newest events that fit into {@code maxBytes}, to be sent to the group to which the shard
-         * migrates.
+         * Returns the next events to be sent to the group to which the shard migrates.
+         *
+         * @param afterVersion the version up to which events have been sent
+         * @param totalBytes the size of the newest events, which are the only ones that migrate
+         * @param pageBytes the size at which the batch ends, as in {@link #read}
          */
-        RecentEventBatch eventsForMigration(int maxBytes) {
-            ArrayDeque<BufferedEvent> tail = newestEvents(completeAfter, maxBytes);
-            // If older events were cut off to fit the size limit, some events of the oldest remaining version may be
-            // missing, so that version is left out.
-            boolean isComplete = (tail.isEmpty() ? newest : tail.element().previousInShard) == null;
-            long after = isComplete ? completeAfter : tail.isEmpty() ? lastVersion : tail.element().version;
+        RecentEventBatch eventsForMigration(long afterVersion, long totalBytes, long pageBytes) {
+            long after = Math.max(afterVersion, findStartOfNewestEvents(totalBytes));
             return new RecentEventBatch(
-                    tail.stream()
-                            .filter(each -> each.version > after)
-                            .map(BufferedEvent::toKeyEvent)
-                            .toList(),
-                    after);
+                    read(after, pageBytes, (kind, key) -> true).events(), after);
         }
 
-        private ArrayDeque<BufferedEvent> newestEvents(long afterVersion, long maxBytes) {
-            ArrayDeque<BufferedEvent> events = new ArrayDeque<>();
-            long remainingBytes = maxBytes;
+        /** Returns the version after which all events are buffered and fit into {@code maxBytes}. */
+        private long findStartOfNewestEvents(long maxBytes) {
+            long bytes = 0;
             for (BufferedEvent each = newest; each != null; each = each.previousInShard) {
-                remainingBytes -= each.sizeBytes;
-                if (each.version <= afterVersion || remainingBytes < 0) {
-                    break;
+                bytes += each.sizeBytes;
+                if (bytes > maxBytes) {
+                    return each.version;
                 }
+            }
+            return completeAfter;
+        }
+
+        private ArrayDeque<BufferedEvent> eventsAfter(long version) {
+            ArrayDeque<BufferedEvent> events = new ArrayDeque<>();
+            for (BufferedEvent each = newest; each != null && each.version > version; each = each.previousInShard) {
                 events.addFirst(each);
             }
             return events;

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.stream.LongStream;
 import kvctl.node.kv.command.MigrationCommand;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.memory.CoreLimits;
@@ -34,6 +35,8 @@ import org.junit.jupiter.api.Test;
 class ShardMigrationTest {
     private static final int SHARD = shardOf("{a}");
     private static final int CHUNK_BYTES = 64 << 10;
+    private static final int NARROW_CHUNK_BYTES = 4 << 10;
+    private static final int EVENT_COUNT = 100;
     private static final byte[] START = new byte[0];
     private static final Response OK = new Response.Ok();
 
@@ -262,10 +265,65 @@ class ShardMigrationTest {
         moveShard(source, KvFixture.GROUP, target, 2, 2);
         target.apply(putRequest(requestId(1, 4), "{a}3", "z"));
 
-        Request.Watch watch = new Request.Watch(SHARD, KeyEvent.Scope.PREFIX, START, 0, 0);
-        assertThat(((Response.Events) target.machine().reader().readWatchEvents(watch, 1)).events())
+        assertThat(((Response.Events) readEventsAtTarget(1)).events())
                 .extracting(event -> event.version() + " " + KvFixture.decodeUtf8(event.key()))
                 .containsExactly("2 {a}2", "3 {a}1", "4 {a}3");
+    }
+
+    @Test
+    void A14_watchEventsMigrateInChunksThatSuitANarrowLink() {
+        freezeSourceWithWatchEvents();
+
+        while (!target.machine().servesShard(SHARD)) {
+            assertThat(installNarrowChunk().rows()).hasSizeLessThan(6 * NARROW_CHUNK_BYTES);
+        }
+
+        assertThat(readEventVersionsAtTarget(0))
+                .isEqualTo(LongStream.rangeClosed(1, EVENT_COUNT).boxed().toList());
+    }
+
+    @Test
+    void T5_watchNoticesEventsThatTheSourceLostBetweenTwoChunks() {
+        freezeSourceWithWatchEvents();
+        while (!target.machine().reader().eventHistory(SHARD).hasEventsAfter(0)) {
+            installNarrowChunk();
+        }
+        source.restart();
+
+        assertThat(installNarrowChunk().isLast()).isTrue();
+        target.apply(putRequest(requestId(2, 1), "{a}", "later"));
+
+        assertConflict(readEventsAtTarget(1));
+        assertThat(readEventVersionsAtTarget(EVENT_COUNT)).containsExactly(EVENT_COUNT + 1L);
+    }
+
+    private void freezeSourceWithWatchEvents() {
+        source.applyOne(source.machine().shardClocks().encodeClockTick(SHARD, 1));
+        for (int seq = 1; seq <= EVENT_COUNT; seq++) {
+            source.apply(putRequest(requestId(1, seq, seq), "{a}", "x".repeat(1_000)));
+        }
+        source.applyOne(MigrationCommand.encodeCopyCommand(SHARD, 2, 2));
+        source.applyOne(MigrationCommand.encodeFreezeCommand(SHARD, 2));
+    }
+
+    private ShardChunk installNarrowChunk() {
+        ShardChunk chunk = readChunk(target.machine().shardState(SHARD).cursor(), NARROW_CHUNK_BYTES);
+        assertThat(chunk.isLast() || !Arrays.equals(chunk.startCursor(), chunk.endCursor()))
+                .as("the chunk makes progress")
+                .isTrue();
+        assertThat(target.applyOne(MigrationCommand.encodeInstallCommand(chunk, KvFixture.GROUP)))
+                .isEqualTo(OK);
+        return chunk;
+    }
+
+    private Response readEventsAtTarget(long afterVersion) {
+        Request.Watch watch = new Request.Watch(SHARD, KeyEvent.Scope.PREFIX, START, 0, 0);
+        return target.machine().reader().readWatchEvents(watch, afterVersion);
+    }
+
+    private List<Long> readEventVersionsAtTarget(long afterVersion) {
+        Response.Events page = (Response.Events) readEventsAtTarget(afterVersion);
+        return page.events().stream().map(KeyEvent::version).toList();
     }
 
     @Test

@@ -51,7 +51,8 @@ class WatchEventBufferTest {
             all.add(new KeyEvent(KeyEvent.Kind.PUT, key, value, all.size() + 1));
             buffer.add(shard, KeyEvent.Kind.PUT, ShardMetadata.rowKey(shard.id, key), value, 0, all.size());
             if (step % 250 == 0) {
-                WatchEventBuffer.RecentEventBatch recent = shard.local.events.eventsForMigration(Integer.MAX_VALUE);
+                WatchEventBuffer.RecentEventBatch recent =
+                        shard.local.events.eventsForMigration(0, Long.MAX_VALUE, Long.MAX_VALUE);
                 assertThat(recent.events()).hasSize(all.size() - (int) recent.completeAfter());
                 for (KeyEvent event : recent.events()) {
                     KeyEvent expected = all.get((int) event.version() - 1);

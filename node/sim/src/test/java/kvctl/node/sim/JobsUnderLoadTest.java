@@ -99,13 +99,6 @@ public final class JobsUnderLoadTest {
             return fault != Fault.NARROW_UPLINKS || load != Kind.SCANS;
         }
 
-        /** The watch events that end the migration of a shard with timestamps exceed the manual's limit for such a link. */
-        boolean isWithinLimits() {
-            return !(isVeryNarrow()
-                    && job == Job.MIGRATION
-                    && (load == Kind.EXPIRING_INSERTS || load == Kind.TRANSACTIONS));
-        }
-
         /** Slowed writers share 16 kB per second, so the requests of more clients would wait for most of their timeout. */
         int clients() {
             return isVeryNarrow() ? 10 : 256;
@@ -129,7 +122,6 @@ public final class JobsUnderLoadTest {
     static List<Case> pairs() {
         return PairwiseCases.generate(Case.class).stream()
                 .filter(Case::isModelled)
-                .filter(Case::isWithinLimits)
                 .toList();
     }
 
@@ -140,8 +132,7 @@ public final class JobsUnderLoadTest {
                         .filter(fault -> fault != pair.fault())
                         .map(fault ->
                                 new Case(pair.job(), pair.load(), fault, pair.spread(), pair.order(), pair.level())))
-                .filter(Case::isModelled)
-                .filter(Case::isWithinLimits);
+                .filter(Case::isModelled);
     }
 
     @ParameterizedTest
