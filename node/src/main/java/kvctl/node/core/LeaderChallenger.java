@@ -289,11 +289,20 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
                 ShardMap.Group group = leaders.shardMap().group(groupId);
                 // A new replica learns the members only from its copy, which a slow link to the leader delays.
                 boolean isJoining = group != null && group.nodeIds().contains(nodeId) && !memberIds.contains(nodeId);
-                ids.addAll(isJoining ? group.nodeIds() : memberIds);
+                ids.addAll(isJoining ? findPossibleMembers(group) : memberIds);
             }
             ids.remove(nodeId);
         }
         return ids;
+    }
+
+    /** Returns a group's desired members and its leader. The map omits a leader that is being replaced. */
+    private List<Integer> findPossibleMembers(ShardMap.Group group) {
+        int leaderId = raft.leaderId(group.groupId());
+        return leaders.shardMap().nodes().stream()
+                .map(ShardMap.Node::nodeId)
+                .filter(id -> leaderId == 0 || id == leaderId || group.nodeIds().contains(id))
+                .toList();
     }
 
     @Override

@@ -518,6 +518,17 @@ public class BadNodeScenarioTest {
         SimAdmin.awaitDesiredMembership(cluster, 2 * PROMISED_MS);
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"cut n1-n4", "cut n1>n4", "cut n4>n1"})
+    void M17_leaderThatCannotReachItsOwnReplacementIsReplaced(String rule) {
+        start("nodes: 4\ncontroller: [n2]\ngroups: {g1: [n1, n2, n3]}");
+        pin(1, 1);
+        inject(rule);
+        SimAdmin.reconfigure(
+                cluster, new Change.Place(List.of(new Change.Placed("g1", List.of(2, 3, 4)))), PROMISED_MS);
+        SimAdmin.awaitDesiredMembership(cluster, 2 * PROMISED_MS);
+    }
+
     @Test
     void A14_valuesThatTakeSecondsReachANarrowFollowerOnce() {
         cluster = new SimKvCluster(
