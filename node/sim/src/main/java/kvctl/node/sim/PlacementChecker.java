@@ -60,6 +60,7 @@ final class PlacementChecker implements PlacementLog {
     private final PlacementOracle oracle;
     private final ArrayDeque<Action> unjudged = new ArrayDeque<>();
     private final Map<Integer, Long> lastActionUsByGroup = new TreeMap<>();
+    private final Map<Integer, Handover> takeoversWithoutMajority = new TreeMap<>();
     private final Map<Integer, Long> slowSinceMs = new TreeMap<>();
     private final Map<Integer, Long> measuringUntilMs = new TreeMap<>();
     private final Set<Integer> everSilentIds = new TreeSet<>();
@@ -196,6 +197,7 @@ final class PlacementChecker implements PlacementLog {
             cluster.nodeIds().stream()
                     .filter(id -> !cluster.server(id).isUp())
                     .forEach(id -> measuringUntilMs.put(id, nowMs() + MEASUREMENT_MS));
+            countTakeoversThatTookEffect();
             judgeActions();
         }
     }
@@ -226,8 +228,26 @@ final class PlacementChecker implements PlacementLog {
                     measuringUntilMs.getOrDefault(handover.successorId(), 0L));
             checkHarmless(nowMs() - knownSinceMs < REACTION_MS, "a slow node has been given a leadership");
         }
+        if (handover.isTakeover() && !oracle.canCommit(lastMap.group(handover.groupId()))) {
+            takeoversWithoutMajority.put(handover.groupId(), handover);
+            return;
+        }
         long reactionMs = handover.isTakeover() ? TAKEOVER_REACTION_MS : REACTION_MS;
         onAction(handover.groupId(), handover.leaderId(), handover.successorId(), reactionMs);
+    }
+
+    /** A group without a majority cannot elect a leader, so such a request counts only if its sender leads next. */
+    private void countTakeoversThatTookEffect() {
+        for (Handover handover : List.copyOf(takeoversWithoutMajority.values())) {
+            int groupId = handover.groupId();
+            if (cluster.leaderId(groupId) == handover.successorId()) {
+                takeoversWithoutMajority.remove(groupId);
+                actionCount++;
+                lastActionMs = nowMs();
+            } else if (oracle.canCommit(lastMap.group(groupId)) && areFaultsKnown(TAKEOVER_REACTION_MS)) {
+                takeoversWithoutMajority.remove(groupId);
+            }
+        }
     }
 
     private void onReplicasPlaced() {

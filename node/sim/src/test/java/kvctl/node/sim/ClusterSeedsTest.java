@@ -137,6 +137,16 @@ class ClusterSeedsTest {
         assertThat(ClusterSimulationRun.run(960_064).violation()).isNull();
     }
 
+    /** In this seed, a follower asks for a handover whenever a recurring cut leaves its group without a majority. */
+    @Test
+    @Tag("ci")
+    void takeoverRequestThatCannotTakeEffectIsNoAction() {
+        ClusterSize zones = new ClusterSize(0, 0, Placement.BALANCED, true);
+        assertThat(ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(1_110_786, zones), new FaultCoverage())
+                        .violation())
+                .isNull();
+    }
+
     /** In this seed, a leader with lossy links is exempt from takeovers for seconds, because it has sent a copy. */
     @Test
     @Tag("ci")
