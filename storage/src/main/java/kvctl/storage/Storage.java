@@ -662,6 +662,21 @@ public final class Storage implements RaftStore {
     }
 
     /**
+     * Flushes the memtables in the background, because {@link #removeGroup} blocks until they are flushed. Call it
+     * repeatedly.
+     *
+     * @return true once little remains to be flushed
+     */
+    public boolean prepareGroupRemoval() {
+        checkNotFailed();
+        try {
+            return state.flushUntilNearlyEmpty();
+        } catch (RuntimeException e) {
+            throw recordFatalFailure(e);
+        }
+    }
+
+    /**
      * Removes a group. The removal is durable on return. A crash during the
      * call leaves either the complete group or a replica that is marked as recovering.
      */

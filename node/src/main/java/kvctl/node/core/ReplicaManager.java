@@ -63,6 +63,9 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
     /** The sessions of all groups may take one of this many parts of the storage. */
     private static final int SESSION_SPACE_DIVISOR = 8;
 
+    /** The longest that a deletion waits for the memtables to shrink. Under heavy writes, they never do. */
+    private static final long MAX_DELETION_DELAY_MS = 10_000;
+
     private final Topology topology;
     private final Topology.Node self;
     private final ShardMap initialMap;
@@ -86,6 +89,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
     private final SortedSet<Integer> unlistedGroupIds = new TreeSet<>();
 
     private final ReplicaRemovalGuard removalGuard;
+    private long deletionDeadlineMs = Long.MAX_VALUE;
     private @Nullable Controller controller;
     private DesiredMembership desiredMembership = DesiredMembership.INITIAL;
     private boolean isBootstrapMember;
@@ -145,7 +149,8 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         return limits;
     }
 
-    WritePressure writePressure() {
+    @Override
+    public WritePressure writePressure() {
         return storage.writePressure();
     }
 
@@ -288,19 +293,28 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
      */
     boolean deleteRemovedReplicas(ShardMap map, long nowMs) {
         if (unlistedGroupIds.isEmpty() || storage.isSpaceExhausted()) {
+            deletionDeadlineMs = Long.MAX_VALUE;
             return false; // A deletion must write to the tables before it frees any space (HAZARDS D12).
         }
-        boolean hasDeleted = false;
-        for (int groupId : List.copyOf(unlistedGroupIds)) {
-            RaftStatus status = raft.replicaStatus(groupId);
-            if (isDiskSuperseded()
-                    || ReplicaRemovalGuard.isConfirmedByLog(localMember(groupId), status, machines.get(groupId), map)
-                    || (!contradictsTopology(groupId, map) && removalGuard.isAbandoned(status, map, nowMs))) {
-                deleteReplica(groupId, map);
-                hasDeleted = true;
+        List<Integer> removedIds = unlistedGroupIds.stream()
+                .filter(groupId -> isRemovalConfirmed(groupId, map, nowMs))
+                .toList();
+        if (!removedIds.isEmpty() && !isDiskSuperseded()) {
+            deletionDeadlineMs = Math.min(deletionDeadlineMs, nowMs + MAX_DELETION_DELAY_MS);
+            if (nowMs < deletionDeadlineMs && !storage.prepareGroupRemoval()) {
+                return false;
             }
         }
-        return hasDeleted;
+        deletionDeadlineMs = Long.MAX_VALUE;
+        removedIds.forEach(groupId -> deleteReplica(groupId, map));
+        return !removedIds.isEmpty();
+    }
+
+    private boolean isRemovalConfirmed(int groupId, ShardMap map, long nowMs) {
+        RaftStatus status = raft.replicaStatus(groupId);
+        return isDiskSuperseded()
+                || ReplicaRemovalGuard.isConfirmedByLog(localMember(groupId), status, machines.get(groupId), map)
+                || (!contradictsTopology(groupId, map) && removalGuard.isAbandoned(status, map, nowMs));
     }
 
     /** Returns whether the cluster has readmitted this node with another disk, so that no peer accepts this one. */

@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.flow.CopyPacer;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
@@ -17,6 +16,7 @@ import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
+import kvctl.raft.RaftStore.WritePressure;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,7 +43,7 @@ final class MigrationTarget {
 
     private final int nodeId;
     private final MultiRaft raft;
-    private final DiskSpaceTracker diskWatermarks;
+    private final ShardMigrator.LocalReplicas localGroups;
     private final MigrationProposalTracker proposals;
     private final MigrationPhaseGate gate;
     private final MigrationReporter reporter = new MigrationReporter();
@@ -81,7 +81,7 @@ final class MigrationTarget {
     MigrationTarget(
             int nodeId,
             MultiRaft raft,
-            DiskSpaceTracker diskWatermarks,
+            ShardMigrator.LocalReplicas localGroups,
             MigrationProposalTracker proposals,
             MigrationPhaseGate gate,
             CopyPacer pacer) {
@@ -89,7 +89,7 @@ final class MigrationTarget {
 
         this.nodeId = nodeId;
         this.raft = raft;
-        this.diskWatermarks = diskWatermarks;
+        this.localGroups = localGroups;
         this.proposals = proposals;
         this.pacer = pacer;
         this.progressReporter = new MigrationProgressReporter(pacer.budget().progress());
@@ -169,29 +169,40 @@ final class MigrationTarget {
                     step, transfer, KvStateMachine.createEmptyShardChunk(state.shardId(), current.number()), from);
             return null;
         }
-        String fullNode = diskWatermarks.findFullNodeBlockingWrite(
-                current, groupId, KvStateMachine.isMigrationInCatchUpPhase(state.cursor()), id -> true);
+        boolean isCatchUp = KvStateMachine.isMigrationInCatchUpPhase(state.cursor());
+        String fullNode =
+                localGroups.diskWatermarks().findFullNodeBlockingWrite(current, groupId, isCatchUp, id -> true);
         if (fullNode != null) {
             transfer.waitReason = "the disk of " + fullNode + ", which is nearly full";
             transfer.nextMs = proposals.nowMs() + RESPONSE_TIMEOUT_MS;
             proposals.scheduleWakeUp(transfer.nextMs);
             return null;
         }
-        long allowedMs = throttledUntilMs.getOrDefault(groupId, 0L);
-        if (allowedMs > proposals.nowMs() && !KvStateMachine.isMigrationInCatchUpPhase(state.cursor())) {
-            transfer.waitReason = "the throttle";
-            proposals.scheduleWakeUp(allowedMs);
-            return null;
-        }
-        // A local source asks the same budget itself.
-        if (transfer.sourceNodeId != nodeId
-                && !KvStateMachine.isMigrationInCatchUpPhase(state.cursor())
-                && !pacer.budget().tryStartSlice(step)) {
+        if (!isCatchUp && !tryStartPullOfRows(step, transfer)) {
             return null;
         }
         ControlMessage.ShardChunkRequest pull = new ControlMessage.ShardChunkRequest(
                 state.shardId(), current.number(), from, groupId, nodeId, state.cursor());
         return sendUnlessLocal(pull, transfer, current.group(from), groupId);
+    }
+
+    /** Returns whether the initial copy may continue. Unlike the catch-up phase, it yields to the throttle and to clients. */
+    private boolean tryStartPullOfRows(StepId step, IncomingTransfer transfer) {
+        long allowedMs = throttledUntilMs.getOrDefault(step.groupId(), 0L);
+        if (allowedMs > proposals.nowMs()) {
+            transfer.waitReason = "the throttle";
+            proposals.scheduleWakeUp(allowedMs);
+            return false;
+        }
+        // Full memtables would stop the node from applying the entries of all its groups.
+        if (localGroups.writePressure() != WritePressure.LOW
+                && !pacer.budget().progress().isLagging(step)) {
+            transfer.waitReason = "a flush to disk";
+            proposals.scheduleWakeUp(proposals.nowMs() + POLL_INTERVAL_MS);
+            return false;
+        }
+        // A local source asks the same budget itself.
+        return transfer.sourceNodeId == nodeId || pacer.budget().tryStartSlice(step);
     }
 
     private ControlMessage.@Nullable ShardChunkRequest sendUnlessLocal(

@@ -19,6 +19,7 @@ import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
+import kvctl.raft.RaftStore.WritePressure;
 import kvctl.storage.common.CodeProbe;
 import org.jspecify.annotations.Nullable;
 
@@ -54,6 +55,9 @@ public final class ShardMigrator {
 
         /** Returns the tracker of free disk space on the cluster's nodes. */
         DiskSpaceTracker diskWatermarks();
+
+        /** Returns how far this node's flushes are behind its writes. */
+        WritePressure writePressure();
 
         /** Returns the amendment that accompanies the newest known shard map. */
         MigrationAmendment migrationAmendment();
@@ -102,7 +106,7 @@ public final class ShardMigrator {
         proposals = new MigrationProposalTracker(raft, limits);
         source = new MigrationSource(nodeId, raft, machines, map, pacer, proposals);
         gate = new MigrationPhaseGate(map, proposals);
-        target = new MigrationTarget(nodeId, raft, localGroups.diskWatermarks(), proposals, gate, pacer);
+        target = new MigrationTarget(nodeId, raft, localGroups, proposals, gate, pacer);
         reporter = target.reporter();
 
         canceller = new MigrationCanceller(nodeId, raft, localGroups, pacer.sender(), proposals, pacer.budget());

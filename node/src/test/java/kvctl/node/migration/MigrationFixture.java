@@ -38,6 +38,7 @@ import kvctl.raft.CompletionCallback;
 import kvctl.raft.Message;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftConfig;
+import kvctl.raft.RaftStore.WritePressure;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.common.StorageConfig;
@@ -76,6 +77,7 @@ final class MigrationFixture {
     IntPredicate isLinkNarrow = id -> false;
 
     MigrationAmendment amendment = MigrationAmendment.NONE;
+    WritePressure writePressure = WritePressure.LOW;
     boolean isSaturatedByClients;
     boolean hasOutdatedNodes;
     boolean hasDuplicateProcesses;
@@ -168,6 +170,11 @@ final class MigrationFixture {
         @Override
         public DiskSpaceTracker diskWatermarks() {
             return diskSpace;
+        }
+
+        @Override
+        public WritePressure writePressure() {
+            return writePressure;
         }
 
         @Override

@@ -13,6 +13,7 @@ import kvctl.node.control.ControlMessage.ShardChunkResponse;
 import kvctl.node.kv.ShardState;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.ShardMap;
+import kvctl.raft.RaftStore.WritePressure;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -62,6 +63,26 @@ class MigrationTargetTest {
         cluster.migrateUntilPausedAt(MigrationPhase.FREEZE);
         assertThat(cluster.source().status(0)).isEqualTo(ShardState.Status.FROZEN);
         cluster.migrate(PAUSED);
+        assertThat(cluster.runUntilMigrated()).isLessThan(100);
+    }
+
+    @Test
+    void A15_copyLeavesNearlyFullMemtablesToClients() {
+        startLongCopy();
+        cluster.writePressure = WritePressure.HIGH;
+        cluster.runFor(50);
+        long before = cluster.target().lastLogIndex();
+        cluster.runFor(1_000);
+        assertThat(cluster.target().lastLogIndex()).isEqualTo(before);
+        cluster.writePressure = WritePressure.LOW;
+        cluster.runUntilMigrated();
+    }
+
+    @Test
+    void nearlyFullMemtablesDoNotLeaveAShardFrozen() {
+        cluster.migrateUntilPausedAt(MigrationPhase.FREEZE);
+        cluster.writePressure = WritePressure.HIGH;
+        cluster.migrate(ShardMap.Steering.FREE);
         assertThat(cluster.runUntilMigrated()).isLessThan(100);
     }
 

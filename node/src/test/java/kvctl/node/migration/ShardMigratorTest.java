@@ -30,6 +30,7 @@ import kvctl.protocol.Shards;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftConfig;
+import kvctl.raft.RaftStore.WritePressure;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.common.StorageConfig;
@@ -60,6 +61,11 @@ class ShardMigratorTest {
 
     private final class SingleLocalGroup implements ShardMigrator.LocalReplicas {
         private final DiskSpaceTracker diskWatermarks = new DiskSpaceTracker(1, (to, message) -> {});
+
+        @Override
+        public WritePressure writePressure() {
+            return WritePressure.LOW;
+        }
 
         @Override
         public MigrationAmendment migrationAmendment() {

@@ -38,6 +38,9 @@ public final class StateStore {
     /** The bytes that an idle node may write between two calls to {@link #runMaintenance}, such as TTL clock ticks. */
     private static final int MAX_IDLE_BYTES = 32 << 10;
 
+    /** The size up to which a flush is brief even on a slow disk. */
+    private static final int NEARLY_EMPTY_BYTES = 128 << 10;
+
     private final StorageEngine engine;
     private final Executor worker;
     private final StorageConfig config;
@@ -354,6 +357,15 @@ public final class StateStore {
             bytes += newestFirst.next().sizeBytes();
         }
         return bytes;
+    }
+
+    /** Keeps flushes running at full speed, without waiting for them. Returns true once the memtables are nearly empty. */
+    public boolean flushUntilNearlyEmpty() {
+        if (!isFlushing() && memtableBytes() > NEARLY_EMPTY_BYTES) {
+            startFlush();
+        }
+        engine.setWritesThrottled(false);
+        return flushTask == null && memtableBytes() <= NEARLY_EMPTY_BYTES;
     }
 
     /** Flushes all committed changes and waits until they are durable. */
