@@ -15,12 +15,16 @@ public final class TakeoverBackoff {
     private int trials;
     private long movedAtMs;
 
+    /** The time of the last change of the leader for any reason. Earlier latencies do not include its load. */
+    private long leaderSinceMs;
+
     public TakeoverBackoff(long roundMs) {
         this.roundMs = roundMs;
     }
 
     /** Records a change of the leader, with the score that the successor had before it. */
     public void onLeaderChanged(LeaderScore score, long nowMs) {
+        leaderSinceMs = nowMs;
         if (score.isBetter()) {
             trials = expected == null ? 0 : Math.min(trials + 1, WAIT_ROUNDS.length - 1);
             expected = score;
@@ -36,7 +40,7 @@ public final class TakeoverBackoff {
     /** Ends the wait once the leader has been as fast as expected for a whole measurement. */
     public void update(LatencyComparison links, int leaderId, long nowMs) {
         if (expected != null
-                && nowMs - movedAtMs >= LatencyWindow.SIZE * roundMs
+                && nowMs - leaderSinceMs >= LatencyWindow.SIZE * roundMs
                 && (links.reports().isEmpty()
                         || expected.gainedIds().isEmpty()
                         || expected.gainedIds().stream()

@@ -49,6 +49,12 @@ class CapacityTest {
         assertThat(ClusterSimulationRun.run(860).violation()).isNull();
     }
 
+    /** Balancing hands the load to a node whose links were measured while it was idle. */
+    @Test
+    void M18_balancingDoesNotMakeAUselessTakeoverSeemSuccessful() {
+        assertThat(ClusterSimulationRun.run(1_201_400).violation()).isNull();
+    }
+
     /** The probes queue on the narrow uplinks, which adds 50 ms to every round trip and makes the sites seem similar. */
     @Test
     void M18_balancingAvoidsADistantSiteBehindNarrowUplinks() {
