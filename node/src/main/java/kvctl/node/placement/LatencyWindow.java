@@ -43,8 +43,14 @@ final class LatencyWindow {
         samples.addLast(new Sample(round, nowMs));
     }
 
-    /** Records the reply to a probe, and returns its latency, or 0 if the probe is unknown or has been answered. */
+    /**
+     * Records the reply to a probe, and returns its latency, or 0 if the probe is unknown or has been answered. A probe
+     * that has already left the window counts as being as old as the window.
+     */
     long recordReply(long round, int diskMs, long nowMs) {
+        if (isFull() && round < samples.getFirst().round) {
+            return nowMs - samples.getFirst().sentMs;
+        }
         for (Sample sample : samples) {
             if (sample.round == round && sample.latencyMs == UNANSWERED) {
                 sample.latencyMs = nowMs - sample.sentMs + diskMs;

@@ -141,10 +141,21 @@ class ClusterSeedsTest {
     @Test
     @Tag("ci")
     void takeoverRequestThatCannotTakeEffectIsNoAction() {
+        assertZoneSeedPasses(1_110_786);
+    }
+
+    /** In this seed, a round trip between a leader and a follower takes longer than a whole measurement. */
+    @Test
+    @Tag("ci")
+    void M17_followerKeepsMeasuringWhileRepliesAreVeryLate() {
+        assertZoneSeedPasses(1_310_135);
+    }
+
+    private static void assertZoneSeedPasses(long seed) {
         ClusterSize zones = new ClusterSize(0, 0, Placement.BALANCED, true);
-        assertThat(ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(1_110_786, zones), new FaultCoverage())
-                        .violation())
-                .isNull();
+        SeedResult result =
+                ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, zones), new FaultCoverage());
+        assertThat(result.violation()).isNull();
     }
 
     /** In this seed, a leader with lossy links is exempt from takeovers for seconds, because it has sent a copy. */
