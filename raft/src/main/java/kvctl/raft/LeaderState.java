@@ -455,7 +455,6 @@ final class LeaderState {
         for (FollowerProgress progress : followers) {
             if (progress.mode == FollowerProgress.ReplicationMode.REPLICATE
                     && !progress.isCatchingUp()
-                    && !progress.isInflightWindowFull(config.limits())
                     && progress.nextIndex >= log.firstIndex()
                     && progress.isKeepingUp(log.lastIndex(), nowMs, config)) {
                 index = Math.min(index, progress.nextIndex - 1);

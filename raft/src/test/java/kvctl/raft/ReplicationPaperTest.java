@@ -424,7 +424,12 @@ class ReplicationPaperTest {
             harness.propose("c" + i);
             harness.receiveFollowerAck(3, i);
         }
-        harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+        // The leader keeps the entries until the follower has fallen behind for several election timeouts.
+        for (int heartbeats = 0; heartbeats < 50; heartbeats++) {
+            harness.advanceTime(RaftHarness.HEARTBEAT_MS);
+            harness.receiveFollowerAck(2, 1);
+            harness.receiveFollowerAck(3, 9);
+        }
         assertThat(harness.sent).anyMatch(sent -> sent.to() == 2 && sent.message() instanceof Message.InstallSnapshot);
     }
 

@@ -73,6 +73,12 @@ class CapacityTest {
         assertThat(ClusterSimulationRun.run(911030).violation()).isNull();
     }
 
+    /** A distant follower has as many small messages in flight as Raft allows. */
+    @Test
+    void A14_followerWithManyMessagesInFlightNeedsNoSnapshot() {
+        assertThat(ClusterSimulationRun.run(1_401_480).violation()).isNull();
+    }
+
     /** In the last case, the follower is so far from all its peers that it counts as slow. */
     @ParameterizedTest
     @ValueSource(longs = {509, 2216, 2464, 702})
