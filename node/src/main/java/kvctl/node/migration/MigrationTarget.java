@@ -364,13 +364,18 @@ final class MigrationTarget {
             return;
         }
         List<Integer> followerIds = followersByRate(step.groupId());
-        if (!followerIds.isEmpty()) {
-            if (!pacer.tryStartPiece(step, lastOfMajority(followerIds))) {
-                return;
-            }
-            pacer.chargePiece(lastOfMajority(followerIds), (long) chunk.rows().length * followerIds.size());
+        if (!followerIds.isEmpty() && !pacer.tryStartPiece(step, lastOfMajority(followerIds))) {
+            return;
         }
         transfer.heldChunk = null;
+        propose(step, transfer, chunk, fromGroupId);
+        // A refused chunk is not sent, and must not hold up the copies that may end the reason for its refusal.
+        if (transfer.installing && !followerIds.isEmpty()) {
+            pacer.chargePiece(lastOfMajority(followerIds), (long) chunk.rows().length * followerIds.size());
+        }
+    }
+
+    private void propose(StepId step, IncomingTransfer transfer, ShardChunk chunk, int fromGroupId) {
         raft.propose(
                 step.groupId(), MigrationCommand.encodeInstallCommand(chunk, fromGroupId), new CompletionCallback() {
                     @Override
