@@ -126,6 +126,11 @@ public final class SimFaultInjector {
         clock = clock != null ? clock : new RaftTimerClock(host.nowMs(), 0, faults::toSkewedTimeMs);
     }
 
+    /** Returns how far the node's timers advance in the given real time. */
+    public long toSkewedDurationMs(long realMs) {
+        return faults.toSkewedTimeMs(realMs) - faults.toSkewedTimeMs(0);
+    }
+
     /** Returns the current time as the replicas see it. See {@link RaftTimerClock#advanceAndGetMs}. */
     public long advanceReplicaClock(long sleptMs) {
         return clock == null ? host.nowMs() : clock.advanceAndGetMs(host.nowMs(), sleptMs);

@@ -1,6 +1,7 @@
 package kvctl.node.sim;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -42,6 +43,9 @@ final class LivenessChecker {
     /** The number of those rounds in which a request may be slow. Rarer faults are too weak to move a leader. */
     private static final int MAX_SLOW_ROUNDS = 2;
 
+    /** The factor by which a clock may be slow before it noticeably delays the retries of a migration. */
+    private static final int MAX_CLOCK_SLOWDOWN = 10;
+
     private static final int PAUSE_MS = 60;
     private static final int CLIENT_TIMEOUT_MS = 2_000;
 
@@ -58,6 +62,9 @@ final class LivenessChecker {
     private FaultyMinority minority;
     private String lastProblem = "";
     private boolean hasFinished;
+
+    /** The time that the latest rounds at normal speed have taken. It only confirms that speed, so no limit counts it. */
+    private long confirmationUs;
 
     LivenessChecker(SimKvCluster cluster, SimLimits limits) {
         this.cluster = cluster;
@@ -210,7 +217,7 @@ final class LivenessChecker {
 
     /**
      * Repeats an attempt until it succeeds, and fails the run if that takes too long. Returns false if a change that was
-     * in flight has taken the healthy majority from a group, in which case nothing is promised.
+     * in flight has taken the healthy majority from a group, or waits for a slow clock. Nothing is promised then.
      */
     private boolean retry(String goal, long limitMs, BooleanSupplier attempt) {
         long deadlineUs = nowUs() + 1000 * limitMs;
@@ -221,8 +228,12 @@ final class LivenessChecker {
             if (!minority.nodeIds().isEmpty() && !hasHealthyMajorities(minority.nodeIds())) {
                 return false;
             }
+            boolean isInTime = nowUs() < deadlineUs + Math.min(busyUs, 1000L * MAX_BUSY_MS) + confirmationUs;
+            if (!isInTime && isMigrationLedWithSlowClock()) {
+                return false;
+            }
             RuleViolationException.throwUnless(
-                    nowUs() < deadlineUs + Math.min(busyUs, 1000L * MAX_BUSY_MS),
+                    isInTime,
                     ClusterRule.LIVENESS,
                     "no %s within %d ms; %s; %s; %s",
                     goal,
@@ -231,7 +242,18 @@ final class LivenessChecker {
                     minority,
                     cluster);
         }
+        confirmationUs = 0;
         return true;
+    }
+
+    /** Returns whether the retries of a migration depend on a clock that is so slow that the manual promises no time. */
+    private boolean isMigrationLedWithSlowClock() {
+        return Arrays.stream(cluster.shardMap().movingTo())
+                .filter(groupId -> groupId != ShardMap.NO_GROUP)
+                .map(cluster::leaderId)
+                .filter(nodeId -> nodeId != 0)
+                .mapToObj(nodeId -> cluster.server(nodeId).faultInjector())
+                .anyMatch(faults -> faults.toSkewedDurationMs(MAX_CLOCK_SLOWDOWN * 1000L) < 1000);
     }
 
     // --- What users see ---
@@ -252,7 +274,9 @@ final class LivenessChecker {
                             probe.client().kv().getAsync(key));
                 });
             }
+            long startUs = nowUs();
             Set<String> slow = findFailures(requests, normalUs);
+            confirmationUs = slow.isEmpty() && nowUs() >= rampEndUs ? confirmationUs + nowUs() - startUs : 0;
             slowByRound.add(slow);
             while (!slowByRound.isEmpty() && (nowUs() < rampEndUs || isAnyTooOftenSlow(slow, slowByRound))) {
                 slowByRound.remove(0);

@@ -151,6 +151,27 @@ class ClusterSeedsTest {
         assertZoneSeedPasses(1_310_135);
     }
 
+    /** In this seed, full logs refuse a migration's chunks until a snapshot has reached a follower. */
+    @Test
+    @Tag("ci")
+    void A14_refusedChunkDoesNotHoldUpASnapshot() {
+        assertThat(ClusterSimulationRun.run(1_401_843).violation()).isNull();
+    }
+
+    /** In this seed, the rounds that confirm normal speed begin in time, but end after the promised time. */
+    @Test
+    @Tag("ci")
+    void livenessDoesNotCountTheTimeOfItsConfirmation() {
+        assertThat(ClusterSimulationRun.run(1_401_290).violation()).isNull();
+    }
+
+    /** In this seed, the target of a migration has a leader whose clock runs at about 1 % of its speed. */
+    @Test
+    @Tag("ci")
+    void livenessAllowsForAMigrationThatWaitsForASlowClock() {
+        assertThat(ClusterSimulationRun.run(1_400_941).violation()).isNull();
+    }
+
     private static void assertZoneSeedPasses(long seed) {
         ClusterSize zones = new ClusterSize(0, 0, Placement.BALANCED, true);
         SeedResult result =
