@@ -96,19 +96,19 @@ final class MigrationFixture {
         final MultiRaft raft;
         final KvStateMachine machine;
         final ShardMigrator migrator;
+        final CopyPacer pacer;
         private final Storage storage;
         private final DiskSpaceTracker diskSpace;
         private final BackgroundBudget budget = new BackgroundBudget(() -> isSaturatedByClients ? nowMs : 0);
-        private final CopyPacer pacer = new CopyPacer(this, to -> isLinkNarrow.test(to), (to, ms) -> {}, budget);
         private @Nullable Controller controller;
 
-        private Node(int id, MigrationLimits limits) {
+        private Node(int id, MigrationLimits limits, long maxLogBytes) {
             this.id = id;
             groupId = id < TARGET_LEADER ? SOURCE : TARGET;
             diskSpace = new DiskSpaceTracker(id, this);
             storage = Storage.openSimulated(
                     new MemoryDisk(), new StorageIdentity("id", "n" + id, id), id, StorageConfig.DEFAULT);
-            raft = new MultiRaft(id, storage, this::sendRaftMessage);
+            raft = new MultiRaft(id, storage, this::sendRaftMessage, maxLogBytes);
             machine = new KvStateMachine(
                     groupId,
                     storage.groupTables(groupId),
@@ -118,6 +118,7 @@ final class MigrationFixture {
                     CoreLimits.MAX_SESSIONS_PER_SHARD);
             raft.addGroup(
                     groupId, new RaftConfig(id, map.group(groupId).nodeIds()), machine, new SplittableRandom(id), 0);
+            pacer = new CopyPacer(this, to -> isLinkNarrow.test(to), (to, ms) -> {}, budget);
             migrator = new ShardMigrator(id, limits, raft, this, () -> map, pacer);
         }
 
@@ -206,7 +207,11 @@ final class MigrationFixture {
     }
 
     MigrationFixture(MigrationLimits limits) {
-        IntStream.rangeClosed(1, 6).forEach(id -> nodes.add(new Node(id, limits)));
+        this(limits, Long.MAX_VALUE);
+    }
+
+    MigrationFixture(MigrationLimits limits, long maxLogBytes) {
+        IntStream.rangeClosed(1, 6).forEach(id -> nodes.add(new Node(id, limits, maxLogBytes)));
         publishMap(1, new int[] {SOURCE, SOURCE}, new int[SHARDS], ShardMap.Steering.FREE);
         source().raft.forceElection(SOURCE, nowMs);
         target().raft.forceElection(TARGET, nowMs);

@@ -4,14 +4,18 @@ import static kvctl.node.migration.MigrationFixture.LOST;
 import static kvctl.node.migration.MigrationFixture.NUMBER;
 import static kvctl.node.migration.MigrationFixture.SOURCE_LEADER;
 import static kvctl.node.migration.MigrationFixture.TARGET;
+import static kvctl.node.migration.MigrationFixture.TARGET_LEADER;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Arrays;
 import kvctl.node.control.ControlMessage.ShardChunkLimit;
 import kvctl.node.control.ControlMessage.ShardChunkRequest;
 import kvctl.node.control.ControlMessage.ShardChunkResponse;
+import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
+import kvctl.node.kv.command.WriteCommand;
 import kvctl.protocol.MigrationPhase;
+import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.RaftStore.WritePressure;
 import org.junit.jupiter.api.Test;
@@ -76,6 +80,47 @@ class MigrationTargetTest {
         assertThat(cluster.target().lastLogIndex()).isEqualTo(before);
         cluster.writePressure = WritePressure.LOW;
         cluster.runUntilMigrated();
+    }
+
+    @Test
+    void A15_laggingCopyDoesNotWaitForAFlush() {
+        cluster.write(10_000, 100);
+        cluster.migrate(ShardMap.Steering.FREE);
+        writeFasterThanTheCopy(1_500);
+        cluster.writePressure = WritePressure.HIGH;
+        writeFasterThanTheCopy(50);
+        long before = cluster.target().lastLogIndex();
+        writeFasterThanTheCopy(100);
+        assertThat(cluster.target().lastLogIndex()).isGreaterThan(before);
+        assertThat(cluster.sentMessages(ShardChunkRequest.class))
+                .noneMatch(pull -> KvStateMachine.isMigrationInCatchUpPhase(pull.cursor()));
+    }
+
+    private void writeFasterThanTheCopy(int durationMs) {
+        for (int i = 0; i < durationMs; i++) {
+            cluster.proposePuts(0, 4, 100);
+            cluster.runFor(1);
+        }
+    }
+
+    /** Only another copy, such as a snapshot, may be able to make room in the full logs. */
+    @Test
+    void A14_refusedChunkDoesNotDelayOtherCopies() {
+        int maxLogBytes = 1 << 20;
+        cluster = new MigrationFixture(new MigrationLimits(1, 8_000, 4, 1_000, 4), maxLogBytes);
+        startLongCopy();
+        cluster.isLinkNarrow = id -> id > TARGET_LEADER;
+        cluster.isRaftMessageLost = message -> true;
+        Request.Put put = new Request.Put(new Request.Tag(1, 8, 1, 1), new byte[1], new byte[maxLogBytes]);
+        cluster.target().propose(WriteCommand.encode(put, 1));
+        long before = cluster.target().lastLogIndex();
+        cluster.forgetSentMessages();
+        cluster.migrate(ShardMap.Steering.FREE);
+        cluster.runUntil(() -> !cluster.sentMessages(ShardChunkResponse.class).isEmpty());
+        cluster.runFor(5);
+        assertThat(cluster.target().lastLogIndex()).as("the chunk is refused").isEqualTo(before);
+        assertThat(cluster.target().pacer.tryStartPiece("a snapshot", TARGET_LEADER + 1))
+                .isTrue();
     }
 
     @Test
