@@ -40,6 +40,9 @@ public final class LoadCaseProgram {
     /** A request that has waited this long has failed for a user with the default timeout. */
     private static final long MAX_WAIT_WHILE_AVAILABLE_MS = 10_000;
 
+    /** The time within which a request that waits for a replaced leader is retried at the new one. */
+    private static final long MAX_RETRY_MS = 2_000;
+
     /** A takeover may need a second election, and the leaders may then be balanced. */
     private static final int MAX_ELECTIONS = 3;
 
@@ -202,8 +205,7 @@ public final class LoadCaseProgram {
             String status =
                     cluster.runKvctl("status -o table --timeout 2s").join().output();
             require(
-                    !status.contains("All keys are available")
-                            || waiting.get(0).latencyMs().isDone(),
+                    !status.contains("All keys are available") || waiting.get(0).succeedsWithin(MAX_RETRY_MS),
                     "status calls all keys available while a " + waiting.get(0).kind() + " hangs");
         }
     }

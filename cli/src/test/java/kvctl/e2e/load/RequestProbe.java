@@ -37,6 +37,14 @@ final class RequestProbe {
         long successMs() {
             return latencyMs.isCompletedExceptionally() ? Long.MAX_VALUE : latencyMs.getNow(Long.MAX_VALUE);
         }
+
+        /** Waits for at most the given time, and returns whether the request has succeeded. */
+        boolean succeedsWithin(long waitMs) {
+            return latencyMs
+                    .handle((latency, failure) -> failure == null)
+                    .completeOnTimeout(false, waitMs, TimeUnit.MILLISECONDS)
+                    .join();
+        }
     }
 
     private final Map<String, LongFunction<CompletableFuture<?>>> requests = new LinkedHashMap<>();
