@@ -23,6 +23,9 @@ public record ReplicaActivity(
         for (NodeSight.Event event : poll.events()) {
             if (event.kind().equals("silence") || event.kind().equals("steps-down")) {
                 losses.put(event.groupId(), event.atMs());
+            } else if (event.kind().equals("follows") || event.kind().equals("leads")) {
+                // The next loss may have no event, as when a forced election follows the leader's death.
+                losses.remove(event.groupId());
             }
         }
         for (NodeSight.Replica replica : poll.replicas()) {
