@@ -183,17 +183,38 @@ final class RaftPictureIT {
     void pageFitsTheScreenInSlowMotionWithAFault() {
         page.navigateViaBlankPage(PAGE_URL + "#seed=7");
         page.awaitExpressionValue("document.getElementById('state')?.textContent.includes('available')", "true");
-        for (String command : List.of("slow 1000", "isolate n1", "campaign g1 n2")) {
-            page.evaluate("(document.getElementById('line').value = '" + command
-                    + "', document.getElementById('shell').requestSubmit())");
-            page.awaitExpressionValue("document.getElementById('ran').textContent.endsWith('" + command + "')", "true");
-        }
+        runCommands("slow 1000", "isolate n1", "campaign g1 n2");
         page.awaitExpressionValue("document.getElementById('state').textContent.includes('1 more failure')", "true");
         assertThat(
                         page.evaluate(
                                 "[document.documentElement, document.getElementById('state')]"
                                         + ".every(each => each.scrollWidth <= each.clientWidth && each.scrollHeight <= each.clientHeight)"))
                 .isEqualTo("true");
+    }
+
+    @Test
+    void onlyNodesThatWereAskedAreShownAsRefusingTheirVote() {
+        page.navigateViaBlankPage(PAGE_URL + "#seed=7");
+        page.awaitExpressionValue("document.getElementById('state')?.textContent.includes('available')", "true");
+        page.evaluate("[1, 2].forEach(() => document.getElementById('faster').click())");
+        runCommands("transfer g1 n1");
+        awaitCount(".figure.leads", "n1", 1);
+        awaitCount(".figure", "4 followers", 1);
+        runCommands("slow 1000", "isolate n1", "campaign g1 n2");
+        awaitCount(".figure", "3 followers", 1);
+        runCommands("kill n2", "heal f1", "get city --from n1");
+        awaitCount(".figure.leads", "", 0);
+        awaitCount(".figure", "knows no leader", 1);
+        runCommands("campaign g1 n1");
+        awaitCount(".figure", "refused its vote", 3);
+    }
+
+    private static void runCommands(String... commands) {
+        for (String command : commands) {
+            page.evaluate("(document.getElementById('line').value = '" + command
+                    + "', document.getElementById('shell').requestSubmit())");
+            page.awaitExpressionValue("document.getElementById('ran').textContent.endsWith('" + command + "')", "true");
+        }
     }
 
     private void begin(String cluster, String name) {

@@ -351,7 +351,7 @@ function describeRole(scene, node, isInactive, isCurrentLeader, lostVotes) {
     const awaitsWinner = replica.vote === scene.leader?.id && replica.role === 'follower' && termAt(replica.terms, replica.last) < replica.term;
     const isElection = voted && (awaitsWinner || scene.members.some(other => other.id === replica.vote && other.replica?.role === 'candidate'));
     const hasLost = replica.vote === node.id && replica.role === 'follower' && termAt(replica.terms, replica.last) < replica.term;
-    const hasRefused = !replica.vote && scene.members.some(other => other.replica?.term === replica.term && other.replica.vote === other.id);
+    const hasRefused = !replica.vote && scene.hasRefusedVote(node.id, replica.term);
     return [replica.role, isElection ? voted : hasRefused && !scene.leader ? 'refused its vote' : hasLost ? 'lost the election' : 'knows no leader'];
   }
   return [replica.role, replica.role === 'recovering' ? 'copies lost data' : replica.vote === replica.leader ? voted : `follows ${scene.name(replica.leader)}`];

@@ -259,10 +259,11 @@ function buildScene(frame) {
   const term = Math.max(0, ...members.map(node => node.replica?.term ?? 0));
   const isBusy = timeline.rate(activeTab, frame.at) > 60;
   const textOf = (index, entryTerm) => frame.entries[`${activeTab}/${index}/${entryTerm}`];
+  const hasRefusedVote = (nodeId, voteTerm) => timeline.hasRefusedVote(activeTab, nodeId, voteTerm, frame.at);
   const layout = computeLayout(svg, members.length, timeline.hasActivity(frame.traffic ? 'messages' : activeTab, frame.at));
   const hasNoRoles = members.some(node => node.replica) && members.every(node => !node.replica || node.replica.role === 'untold');
   return {slow: frame.slow > 1, map, group: activeGroup, members, leader, rules, term, isBusy, layout, name, textOf, hasNoRoles, traffic: frame.traffic,
-    lesson, at: frame.at, messages: frame.messages ?? [], preview: parsePreview(lesson?.faults ?? []), faultText: id => faultTexts.get(id) ?? id};
+    hasRefusedVote, lesson, at: frame.at, messages: frame.messages ?? [], preview: parsePreview(lesson?.faults ?? []), faultText: id => faultTexts.get(id) ?? id};
 }
 
 /** Parses a link fault rule such as `delay 1>2 80ms jitter 20ms`. Returns null if the rule is not about a link. */

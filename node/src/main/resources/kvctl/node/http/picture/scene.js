@@ -53,6 +53,7 @@
  * @property {{ofNode: (name: string) => string | undefined, ofLink: (a: string, b: string) => string | undefined}} preview the coming faults
  * @property {(id: number) => string} name
  * @property {(index: number, term: number) => string | undefined} textOf returns the summary of a log entry
+ * @property {(nodeId: number, term: number) => boolean} hasRefusedVote
  * @property {(Circle | Box)[]} obstacles added by drawing: the nodes and labels, which arrows and other labels must avoid
  * @property {NodePosition[]} positions added by drawing: the position of each member
  * @property {Column[]} columns added by drawing: the log indexes that are in view

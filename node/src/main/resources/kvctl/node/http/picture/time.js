@@ -8,6 +8,7 @@ const RECOVERED_STATES = {up: 'back', older: 'back', starting: 'starting'};
 const FAULTY_STATES = {silent: 'not responding', paused: 'paused', killed: 'killed', stopped: 'stopped', died: 'down', down: 'down', new: 'down',
   full: 'full', wiped: 'wiped'};
 const MIN_CHART_SAMPLES = 10; // A few single writes do not make the chart appear, because that moves the picture.
+const PRE_VOTE = 1; // The value of a refusal that answers a request for a pre-vote.
 const LEFT = 24;
 const CHART_TOP = 528;
 const CHART_HEIGHT = 148;
@@ -57,6 +58,12 @@ export class TimelineView {
   /** Returns whether the chart with the given key would show any activity during the minute before `at`. */
   hasActivity(key, at) {
     return (this.samples.get(key) ?? []).filter(each => each.rate > 0 && each.at > at - SPAN_MS && each.at <= at).length >= MIN_CHART_SAMPLES;
+  }
+
+  /** Returns whether a node had refused a request for its vote in a term by the time `at`. */
+  hasRefusedVote(groupId, nodeId, term, at) {
+    return this.events.some(each => each.kind === 'refuses' && each.value !== PRE_VOTE && each.group === groupId && each.node === nodeId &&
+      each.term === term && each.at <= at);
   }
 
   // --- event log ---
