@@ -72,6 +72,30 @@ final class LessonIT {
                 .doesNotContain("Not quite. The answer is 2");
     }
 
+    /** The delay keeps the followers' shard maps behind the change with which each step ends. */
+    @Test
+    void ownChangeIsNotMistakenForAnExperiment(@TempDir Path temp) throws Exception {
+        String steps = """
+
+                Migrations are paused.
+                $ migrate pause
+
+                Migrations continue.
+                $ migrate resume
+                """;
+        String start = """
+                == own: Changes of the shard map
+                The links are slow.
+                $ delay all 100ms
+                """;
+        Path file = Files.writeString(temp.resolve("own.lesson"), start + steps.repeat(4));
+        assertThat(kvctl.run("lesson", file.toString(), "--auto")
+                        .assertSuccess()
+                        .out())
+                .contains("Migrations continue.")
+                .doesNotContain("The cluster has changed.");
+    }
+
     @Test
     void ctrlCStopsCurrentCommandAndRestoresCluster(@TempDir Path temp) throws Exception {
         // Without a majority, the read lasts until the signal arrives.

@@ -86,6 +86,9 @@ public interface LessonCluster extends AutoCloseable {
     @Nullable
     ShardMap shardMap();
 
+    /** Makes {@link #shardMap} return a map that is at least as new as that of a node, if that node responds. */
+    default void refreshShardMapFrom(int nodeId) {}
+
     /**
      * Returns the current state of the replicas and their most recent log entries. Active faults need not be included.
      */

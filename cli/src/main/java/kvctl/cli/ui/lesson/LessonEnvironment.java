@@ -80,16 +80,21 @@ final class LessonEnvironment {
     }
 
     private ObservedState observeState() {
+        ClusterSnapshot snapshot = cluster.captureState();
+        int leaderId = snapshot.leaderId(ShardMap.CONTROLLER);
+        if (leaderId != 0) {
+            // The other nodes may not have received the step's own last change yet.
+            cluster.refreshShardMapFrom(leaderId);
+        }
         ShardMap map = cluster.shardMap();
         return new ObservedState(
                 activeFaultIds(),
-                findDownNodes(),
+                findDownNodes(snapshot),
                 map == null ? null : map.number(),
                 map == null ? null : map.steering());
     }
 
-    private List<String> findDownNodes() {
-        ClusterSnapshot snapshot = cluster.captureState();
+    private static List<String> findDownNodes(ClusterSnapshot snapshot) {
         return snapshot.nodes().keySet().stream()
                 .filter(id -> !snapshot.node(id).isResponsive())
                 .sorted()

@@ -148,6 +148,14 @@ public final class ShellLessonCluster implements LessonCluster {
     }
 
     @Override
+    public void refreshShardMapFrom(int nodeId) {
+        Duration timeout = Duration.ofMillis(ClusterView.NODE_TIMEOUT_MS);
+        ClusterConnection connection = shell.connection();
+        connection.sendAndAwait(
+                client -> client.admin().shardMapAsync(nodeId, timeout).handle((map, failure) -> failure == null));
+    }
+
+    @Override
     public ClusterSnapshot captureState() {
         ClusterConnection connection = shell.connection();
         ShardMap map = connection.fetchShardMapOrCached();
