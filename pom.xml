@@ -50,11 +50,14 @@
     <publishedPage>../examples/raft.html</publishedPage>
     <!-- The JVM options of every test process. sun.nio.ch is opened as in the manifest of the shipped jar; see
          Add-Opens in cli/pom.xml. Concurrent test processes derive their ports and directories from kvctl.fork. Maven
-         substitutes the fork number only in an argument line; as a separate system property it would be empty. -->
-    <test.jvm>-Xms384m -Xmx768m -XX:+UseSerialGC -Xshare:auto --add-opens=java.base/sun.nio.ch=ALL-UNNAMED -Dio.netty.leakDetection.level=paranoid -Dlogback.statusListenerClass=ch.qos.logback.core.status.NopStatusListener -Dkvctl.fork=${surefire.forkNumber} ${test.compiler}</test.jvm>
+         substitutes the fork number only in an argument line; as a separate system property it would be empty.
+         Early promotion and a large initial metaspace keep the collector from copying long-lived fixtures again and
+         again. -->
+    <test.jvm>-Xms384m -Xmx768m -XX:+UseSerialGC -XX:MaxTenuringThreshold=1 -XX:MetaspaceSize=128m -Xshare:auto --add-opens=java.base/sun.nio.ch=ALL-UNNAMED -Dio.netty.leakDetection.level=paranoid -Dlogback.statusListenerClass=ch.qos.logback.core.status.NopStatusListener -Dkvctl.fork=${surefire.forkNumber} ${test.compiler}</test.jvm>
     <!-- Use only the C1 compiler. Most tests finish too soon to benefit from C2, which would take half of their CPU
-         time. With C1 alone, the default code cache has 48 MB, which the class loaders of the mutants exhaust. -->
-    <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
+         time. With C1 alone, the default code cache has 48 MB, which the class loaders of the mutants exhaust.
+         Methods that run only a few hundred times are cheaper to interpret than to compile. -->
+    <test.compiler>-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5 -XX:ReservedCodeCacheSize=240m</test.compiler>
   </properties>
 
   <dependencyManagement>
