@@ -42,7 +42,7 @@ final class AgeingTest {
             "^io\\.netty\\.(buffer\\.\\w*(Allocator|Arena|Chunk|Cache)|util\\.(Recycler|ResourceLeak))",
             // Caches, buffers and histories that need more than N cycles to reach their limits.
             "(raft\\.Entry|\\$BufferedEvent|\\.BytesWriter)$",
-            "\\.(RowMap|ChunkPool|InnerNodeCache|XodusLogReader|SocketLink\\.in)$",
+            "\\.(RowMap|ChunkPool|InnerNodeCache|XodusLogReader|SocketLink\\.in|WriteAheadLog\\.batch)$",
             "(NodeEventLog\\.events|ReceivedProbeHistory\\.arrivals|FileWalSegments\\.files)$",
             // Dropped tables are counted only once the tables have a second file.
             "FileUtilization\\.uncountedTrees$",

@@ -3,6 +3,7 @@ package kvctl.storage.wal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.raft.Entry;
@@ -174,6 +175,31 @@ final class WriteAheadLogTest implements WriteAheadLog.ReplayListener {
 
         assertThat(recover(SALT)).isTrue();
         assertThat(replayed).containsExactly(1L, 2L);
+    }
+
+    @Test
+    void bufferOfALargeBatchShrinksWhenTheLogIsIdle() {
+        MemoryWalSegments largeFiles = new MemoryWalSegments(() -> {}, () -> {});
+        largeFiles.setSegmentBytes(8 << 20);
+        List<Integer> bufferSizes = new ArrayList<>();
+        WalSegments recording = (WalSegments) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {WalSegments.class}, (proxy, method, args) -> {
+                    if (method.getName().equals("write")) {
+                        bufferSizes.add(((byte[]) args[2]).length);
+                    }
+                    return method.invoke(largeFiles, args);
+                });
+        WriteAheadLog log = new WriteAheadLog(recording, SALT, Runnable::run);
+        log.recover(this, 0);
+
+        log.appendEntry(GROUP, 1, Entry.ofCommand(1, 1, new byte[3 << 20]));
+        log.flush();
+        assertThat(bufferSizes.get(bufferSizes.size() - 1)).isGreaterThan(3 << 20);
+        log.appendDurabilityMarker();
+        log.appendEntry(GROUP, 1, Entry.noop(2, 1));
+        log.flush();
+
+        assertThat(bufferSizes.get(bufferSizes.size() - 1)).isLessThanOrEqualTo(1 << 20);
     }
 
     private void write(long index) {
