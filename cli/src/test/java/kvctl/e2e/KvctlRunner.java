@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import kvctl.cli.BuildArtifacts;
 import kvctl.cli.HintChecker;
@@ -61,13 +62,15 @@ public final class KvctlRunner {
      */
     public static final String FAST_STARTUP_ARG = "--jvm-arg=-XX:CompileThresholdScaling=10";
 
+    /** Numbers the output files of commands. All runners use one counter, because several can have the same home. */
+    private static final AtomicInteger RUN_COUNT = new AtomicInteger();
+
     private final Path home;
     private final Path jar;
     private final Path cache;
     private final int basePort;
     private final List<String> prefix;
     private final Map<String, String> environment;
-    private int runCount;
 
     /** The exit code, standard output and standard error of a finished command. */
     public record CommandResult(int code, String out, String err) {
@@ -260,10 +263,10 @@ public final class KvctlRunner {
     }
 
     private RunningCommand startProcess(List<String> command) throws IOException {
-        runCount++;
+        int run = RUN_COUNT.incrementAndGet();
         Files.createDirectories(home);
-        Path out = home.resolve("run-" + runCount + ".out");
-        Path err = home.resolve("run-" + runCount + ".err");
+        Path out = home.resolve("run-" + run + ".out");
+        Path err = home.resolve("run-" + run + ".err");
         ProcessBuilder builder = new ProcessBuilder(command)
                 .redirectInput(ProcessBuilder.Redirect.DISCARD.file())
                 .redirectOutput(out.toFile())
