@@ -77,6 +77,10 @@ public final class Debugger implements AutoCloseable {
         awaitBreakpoint(method);
     }
 
+    public String readStderr() {
+        return command.readStderr();
+    }
+
     public KvctlRunner.CommandResult resumeAndAwaitExit() throws InterruptedException {
         vm.eventRequestManager().deleteAllBreakpoints();
         try {

@@ -251,6 +251,22 @@ final class CheckpointIT {
         kvctl.run("checkpoint", "delete", "scene", "--yes").assertSuccess();
     }
 
+    @Test
+    void slowCopyIsAnnounced() throws Exception {
+        startCluster("n1: ", "g1: [n1]");
+        assertCopyIsAnnounced("checkpoint", "save", "scene");
+        assertCopyIsAnnounced(RESTORE_ARGS);
+    }
+
+    private void assertCopyIsAnnounced(String... args) throws Exception {
+        try (Debugger command = Debugger.launch(kvctl, args)) {
+            command.runTo("CheckpointStagingDir", "copyFile");
+            await().atMost(30, TimeUnit.SECONDS)
+                    .until(() -> command.readStderr().contains("Waiting for the nodes' files to be copied."));
+            command.resumeAndAwaitExit().assertSuccess();
+        }
+    }
+
     private long readKeyVersion(String key) throws Exception {
         String json = kvctl.run("get", key, "-o", "json").assertSuccess().out();
         return Long.parseLong(json.replaceFirst("(?s).*\"version\":(\\d+).*", "$1"));

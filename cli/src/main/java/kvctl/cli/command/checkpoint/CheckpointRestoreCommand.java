@@ -104,10 +104,13 @@ public final class CheckpointRestoreCommand implements Callable<Integer> {
         ShardMap latestMap =
                 processes.pollRunningNodes(shell.settings().requestTimeoutMs()).map();
         CheckpointSaveCommand.requireAllNodesLocal(dir, latestMap);
-        try (CheckpointRestore swap = new CheckpointRestore(
-                checkpoint, topology, () -> shell.cancellation().sleep(0))) {
-            killNodesAndSwapFiles(dir, swap);
-        }
+        CheckpointSaveCommand.waitForCopy(shell).during(() -> {
+            try (CheckpointRestore swap = new CheckpointRestore(
+                    checkpoint, topology, () -> shell.cancellation().sleep(0))) {
+                killNodesAndSwapFiles(dir, swap);
+            }
+            return null;
+        });
         if (dir.launch().isEmpty()) {
             dir.write(manifest.launch());
         }

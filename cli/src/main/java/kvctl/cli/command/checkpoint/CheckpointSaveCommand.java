@@ -16,6 +16,7 @@ import kvctl.cli.command.node.NodeAddCommand;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ClusterWait;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.RunningFaults.Answer;
 import kvctl.cluster.RunningFaults.Question;
@@ -65,6 +66,8 @@ import picocli.CommandLine.Parameters;
             "    kvctl -c lab checkpoint save full-disk -o json"
         })
 public final class CheckpointSaveCommand implements Callable<Integer> {
+    private record SavedCopy(CheckpointManifest manifest, long pausedMs) {}
+
     private final Shell shell;
 
     @Parameters(paramLabel = "NEW", description = "The name for the checkpoint.")
@@ -98,19 +101,35 @@ public final class CheckpointSaveCommand implements Callable<Integer> {
         Map<String, String> leaders = findLeadersWithMajority(survey, topology);
         List<Request.InjectFault> faults = survey.answers().isEmpty() ? List.of() : collectActiveFaults(running);
         Launch launch = dir.launch().orElse(Launch.PLAIN);
-        CheckpointManifest manifest;
-        long pausedMs;
-        try (CheckpointStagingDir staging =
-                new CheckpointStagingDir(dir, () -> shell.cancellation().sleep(0))) {
-            staging.copyNodeFiles(nodes);
-            long savedMs = System.currentTimeMillis();
-            try (ProcessFreezer freezer = new ProcessFreezer(nodeProcesses(dir, running), topology.program() != null)) {
+        SavedCopy copy = waitForCopy(shell).during(() -> {
+            try (CheckpointStagingDir staging =
+                    new CheckpointStagingDir(dir, () -> shell.cancellation().sleep(0))) {
                 staging.copyNodeFiles(nodes);
-                pausedMs = freezer.frozenDurationMs();
+                long savedMs = System.currentTimeMillis();
+                long frozenMs;
+                try (ProcessFreezer freezer =
+                        new ProcessFreezer(nodeProcesses(dir, running), topology.program() != null)) {
+                    staging.copyNodeFiles(nodes);
+                    frozenMs = freezer.frozenDurationMs();
+                }
+                CheckpointManifest manifest =
+                        new CheckpointManifest(savedMs, staging.sizeBytes(), launch, states, leaders, faults);
+                staging.commitAsCheckpoint(checkpoint, topology, manifest);
+                return new SavedCopy(manifest, frozenMs);
             }
-            manifest = new CheckpointManifest(savedMs, staging.sizeBytes(), launch, states, leaders, faults);
-            staging.commitAsCheckpoint(checkpoint, topology, manifest);
-        }
+        });
+        printResult(copy, startNs, !running.isEmpty());
+        return 0;
+    }
+
+    /** Returns the wait that tells the user about a slow copy of the nodes' files, in either direction. */
+    static ClusterWait waitForCopy(Shell shell) {
+        return new ClusterWait(shell, "the nodes' files to be copied", obstacles -> List.of());
+    }
+
+    private void printResult(SavedCopy copy, long startNs, boolean hasRunningNodes) {
+        CheckpointManifest manifest = copy.manifest();
+        long pausedMs = copy.pausedMs();
         try (RowWriter rows = shell.output()
                 .openConfirmationRowWriter(
                         "checkpoint-save",
@@ -123,12 +142,11 @@ public final class CheckpointSaveCommand implements Callable<Integer> {
             rows.writeRow(
                     name, Instant.ofEpochMilli(manifest.savedMs()).toString(), manifest.bytes(), pausedMs, tookMs);
         }
-        if (!running.isEmpty()) {
+        if (hasRunningNodes) {
             shell.output()
                     .printInfo("Clients waited " + Durations.format(pausedMs) + ". kvctl checkpoint restore " + name
                             + " returns to this state.");
         }
-        return 0;
     }
 
     private void checkPreconditions(ClusterDir dir, Checkpoint checkpoint, Topology topology) {
