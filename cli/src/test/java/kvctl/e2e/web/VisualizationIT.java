@@ -18,6 +18,7 @@ import java.util.stream.Collectors;
 import kvctl.Chromium;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Survey;
 import kvctl.e2e.KvctlRunner;
 import kvctl.e2e.SharedCluster;
@@ -301,7 +302,7 @@ final class VisualizationIT {
 
     /**
      * Whenever the web UI shows the same node states before a {@code status} call and for a second after it, the output
-     * of {@code status} must match them.
+     * of that call or of the next one must match them.
      */
     @Tag("soak")
     @Tag("alone")
@@ -332,10 +333,7 @@ final class VisualizationIT {
                         seen.addAll(List.of(before.replaceAll("n\\d: ", "").split(",")));
                         compared++;
                     } else {
-                        // The web UI polls, so it shows a change slightly later than the command sees it.
-                        await(before + " against " + status)
-                                .atMost(Duration.ofSeconds(1))
-                                .until(() -> !page.evaluate(nodeLabels).equals(before));
+                        assertMismatchIsTransient(page, nodeLabels, before);
                     }
                 }
             }
@@ -345,6 +343,17 @@ final class VisualizationIT {
         System.out.println("the web UI and status agreed " + compared + " times, and showed " + seen);
         assertThat(compared).isGreaterThan(10);
         assertThat(seen).contains("leader", "follower").containsAnyOf("killed", "paused");
+    }
+
+    /** The web UI polls, so it shows a change slightly later than a command, and can miss a state that ends at once. */
+    private void assertMismatchIsTransient(BrowserPage page, String nodeLabels, String shown) throws Exception {
+        if (Poll.until(1_000, 100, () -> !page.evaluate(nodeLabels).equals(shown))) {
+            return;
+        }
+        String status = kvctl.run("status", "-o", "json").out();
+        if (page.evaluate(nodeLabels).equals(shown)) {
+            assertThat(shown).as(status).matches(expectedNodeStatesRegex(status));
+        }
     }
 
     /**
