@@ -247,7 +247,7 @@ final class CheckpointRestorer {
                 pending.put(group, node);
             }
         });
-        new ClusterWait(shell, "the leaders of the checkpoint", obstacles -> List.of())
+        new ClusterWait(shell, "the leaders of the checkpoint")
                 .limitedTo(waitMs)
                 .until(() -> {
                     pending.entrySet()

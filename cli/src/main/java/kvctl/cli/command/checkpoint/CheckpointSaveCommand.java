@@ -106,25 +106,30 @@ public final class CheckpointSaveCommand implements Callable<Integer> {
                     new CheckpointStagingDir(dir, () -> shell.cancellation().sleep(0))) {
                 staging.copyNodeFiles(nodes);
                 long savedMs = System.currentTimeMillis();
-                long frozenMs;
-                try (ProcessFreezer freezer =
-                        new ProcessFreezer(nodeProcesses(dir, running), topology.program() != null)) {
-                    staging.copyNodeFiles(nodes);
-                    frozenMs = freezer.frozenDurationMs();
-                }
+                long pausedMs = copyChangesWhilePaused(staging, nodes, nodeProcesses(dir, running), topology);
                 CheckpointManifest manifest =
                         new CheckpointManifest(savedMs, staging.sizeBytes(), launch, states, leaders, faults);
                 staging.commitAsCheckpoint(checkpoint, topology, manifest);
-                return new SavedCopy(manifest, frozenMs);
+                return new SavedCopy(manifest, pausedMs);
             }
         });
         printResult(copy, startNs, !running.isEmpty());
         return 0;
     }
 
+    /** Copies what the nodes have written since the first copy, and returns for how many milliseconds they were paused. */
+    private static long copyChangesWhilePaused(
+            CheckpointStagingDir staging, List<String> nodes, List<ProcessRef> processes, Topology topology)
+            throws IOException {
+        try (ProcessFreezer freezer = new ProcessFreezer(processes, topology.program() != null)) {
+            staging.copyNodeFiles(nodes);
+            return freezer.frozenDurationMs();
+        }
+    }
+
     /** Returns the wait that tells the user about a slow copy of the nodes' files, in either direction. */
     static ClusterWait waitForCopy(Shell shell) {
-        return new ClusterWait(shell, "the nodes' files to be copied", obstacles -> List.of());
+        return new ClusterWait(shell, "the nodes' files to be copied");
     }
 
     private void printResult(SavedCopy copy, long startNs, boolean hasRunningNodes) {

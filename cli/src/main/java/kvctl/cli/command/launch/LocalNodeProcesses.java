@@ -160,7 +160,7 @@ public record LocalNodeProcesses(Shell shell, ClusterDir dir, Topology topology)
 
     /** Stops nodes gracefully, which takes long on a slow disk, and returns those that had to be killed. */
     public static List<String> stopOrKill(Shell shell, ClusterDir dir, List<String> names) throws IOException {
-        return new ClusterWait(shell, String.join(", ", names) + " to stop", obstacles -> List.of())
+        return new ClusterWait(shell, String.join(", ", names) + " to stop")
                 .during(() -> new NodeProcessManager(dir).stop(names, NodeProcessManager.STOP_TIMEOUT_MS));
     }
 

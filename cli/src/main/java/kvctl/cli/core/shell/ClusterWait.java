@@ -52,6 +52,11 @@ public final class ClusterWait {
     private boolean needsAnnouncement = true;
     private String progress = "";
 
+    /** Creates a wait that reports no obstacles. */
+    public ClusterWait(Shell shell, String subject) {
+        this(shell, subject, finder -> List.of());
+    }
+
     /**
      * Creates a wait.
      *
