@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import kvctl.cli.BlockedCommands;
+import kvctl.e2e.Debugger;
 import kvctl.e2e.KvctlRunner;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.AfterEach;
@@ -104,6 +105,22 @@ final class BlockedCommandsIT {
 
         running.awaitExit().assertSuccess();
         assertThat(running.readStderr()).containsPattern("Waiting for .*n2.* to stop");
+    }
+
+    @Test
+    void slowPollOfTheNodesIsAnnounced(@TempDir Path out) throws Exception {
+        assertPollIsAnnounced("checkpoint", "save", "a");
+        assertPollIsAnnounced("checkpoint", "restore", "a", "--yes");
+        assertPollIsAnnounced("topology", "export", "--format", "compose", "--out", out.toString());
+    }
+
+    private void assertPollIsAnnounced(String... args) throws Exception {
+        try (Debugger command = Debugger.launch(kvctl, args)) {
+            command.runTo("Survey", "awaitNodeStatus");
+            await().atMost(30, TimeUnit.SECONDS)
+                    .until(() -> command.readStderr().contains("Waiting for the nodes to respond."));
+            command.resumeAndAwaitExit().assertSuccess();
+        }
     }
 
     @Test

@@ -101,8 +101,7 @@ public final class CheckpointRestoreCommand implements Callable<Integer> {
             throws IOException {
         Topology topology = buildRestoredTopology(dir, checkpoint);
         LocalNodeProcesses processes = new LocalNodeProcesses(shell, dir, topology);
-        ShardMap latestMap =
-                processes.pollRunningNodes(shell.settings().requestTimeoutMs()).map();
+        ShardMap latestMap = LocalNodeProcesses.pollNodes(shell, dir).map();
         CheckpointSaveCommand.requireAllNodesLocal(dir, latestMap);
         CheckpointSaveCommand.waitForCopy(shell).during(() -> {
             try (CheckpointRestore swap = new CheckpointRestore(

@@ -94,7 +94,7 @@ public final class CheckpointSaveCommand implements Callable<Integer> {
         List<Endpoints.Node> running = dir.endpoints().nodes().stream()
                 .filter(node -> states.get(node.name()) == State.RUNNING)
                 .toList();
-        Survey survey = Survey.of(dir, running, shell.settings().requestTimeoutMs());
+        Survey survey = LocalNodeProcesses.pollNodes(shell, dir);
         requireAllNodesLocal(dir, survey.map());
         requireNoUntrackedProcesses(dir, nodes);
         warnAboutUnsavedState(states, survey);

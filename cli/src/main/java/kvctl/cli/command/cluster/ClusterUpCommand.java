@@ -37,7 +37,6 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.NodeStartupCoordinator;
-import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
@@ -354,11 +353,9 @@ public final class ClusterUpCommand implements Callable<Integer> {
             int code = diff.apply(shell, commands, waitMs);
             if (code == 0) {
                 CurrentCluster.selectRunning(shell, diff.dir());
-                long timeoutMs = shell.settings().requestTimeoutMs();
                 reportPlacement(
                         diff.dir(),
-                        Survey.of(diff.dir(), diff.dir().endpoints().nodes(), timeoutMs)
-                                .map());
+                        LocalNodeProcesses.pollNodes(shell, diff.dir()).map());
             }
             return code;
         } finally {

@@ -3,11 +3,11 @@ package kvctl.cli.command.deploy;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import kvctl.cli.command.launch.LocalNodeProcesses;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.InitialTopologyFactory;
 import kvctl.cluster.local.StoredTopology;
-import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
@@ -74,10 +74,8 @@ final class ExportSource {
 
     private static Topology readLocalCluster(Shell shell, ClusterDir dir) {
         Topology stored = StoredTopology.read(dir);
-        ShardMap currentMap = dir.running()
-                ? Survey.of(dir, dir.endpoints().nodes(), shell.settings().requestTimeoutMs())
-                        .map()
-                : null;
+        ShardMap currentMap =
+                dir.running() ? LocalNodeProcesses.pollNodes(shell, dir).map() : null;
         if (currentMap != null) {
             return InitialTopologyFactory.fromShardMap(stored, currentMap);
         }

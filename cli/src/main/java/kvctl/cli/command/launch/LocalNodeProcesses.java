@@ -158,6 +158,15 @@ public record LocalNodeProcesses(Shell shell, ClusterDir dir, Topology topology)
         NodeProcessManager.killProcessesIn(dir.root());
     }
 
+    /** Polls the nodes within the request timeout, and announces a slow poll. A paused node is not waited for. */
+    public static Survey pollNodes(Shell shell, ClusterDir dir) {
+        List<Endpoints.Node> nodes = dir.endpoints().nodes().stream()
+                .filter(node -> dir.state(node.name()) != NodeRun.State.PAUSED)
+                .toList();
+        return new ClusterWait(shell, "the nodes to respond")
+                .during(() -> Survey.of(dir, nodes, shell.settings().requestTimeoutMs()));
+    }
+
     /** Stops nodes gracefully, which takes long on a slow disk, and returns those that had to be killed. */
     public static List<String> stopOrKill(Shell shell, ClusterDir dir, List<String> names) throws IOException {
         return new ClusterWait(shell, String.join(", ", names) + " to stop")
