@@ -1,7 +1,6 @@
 package kvctl.node.sim;
 
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -11,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.client.Watch;
 import kvctl.protocol.Change;
@@ -215,11 +215,15 @@ final class LivenessChecker {
                 .toList();
     }
 
+    private boolean retry(String goal, long limitMs, BooleanSupplier attempt) {
+        return retry(goal, limitMs, () -> false, attempt);
+    }
+
     /**
      * Repeats an attempt until it succeeds, and fails the run if that takes too long. Returns false if a change that was
-     * in flight has taken the healthy majority from a group, or waits for a slow clock. Nothing is promised then.
+     * in flight has taken the healthy majority from a group, or if the goal is exempt when its time has run out.
      */
-    private boolean retry(String goal, long limitMs, BooleanSupplier attempt) {
+    private boolean retry(String goal, long limitMs, BooleanSupplier isExempt, BooleanSupplier attempt) {
         long deadlineUs = nowUs() + 1000 * limitMs;
         long busyUs = 0;
         for (long startUs = nowUs(); !attempt.getAsBoolean(); cluster.runFor(PAUSE_MS)) {
@@ -229,7 +233,7 @@ final class LivenessChecker {
                 return false;
             }
             boolean isInTime = nowUs() < deadlineUs + Math.min(busyUs, 1000L * MAX_BUSY_MS) + confirmationUs;
-            if (!isInTime && isMigrationLedWithSlowClock()) {
+            if (!isInTime && isExempt.getAsBoolean()) {
                 return false;
             }
             RuleViolationException.throwUnless(
@@ -246,14 +250,16 @@ final class LivenessChecker {
         return true;
     }
 
-    /** Returns whether the retries of a migration depend on a clock that is so slow that the manual promises no time. */
-    private boolean isMigrationLedWithSlowClock() {
-        return Arrays.stream(cluster.shardMap().movingTo())
-                .filter(groupId -> groupId != ShardMap.NO_GROUP)
-                .map(cluster::leaderId)
-                .filter(nodeId -> nodeId != 0)
-                .mapToObj(nodeId -> cluster.server(nodeId).faultInjector())
-                .anyMatch(faults -> faults.toSkewedDurationMs(MAX_CLOCK_SLOWDOWN * 1000L) < 1000);
+    /** Returns whether the shard moves to a group whose leader's clock is too slow for any time limit to apply. */
+    private boolean isMovingToSlowClock(int shard) {
+        int groupId = cluster.shardMap().movingTo()[shard];
+        int leaderId = groupId == ShardMap.NO_GROUP ? 0 : cluster.leaderId(groupId);
+        return leaderId != 0
+                && cluster.server(leaderId).faultInjector().toSkewedDurationMs(MAX_CLOCK_SLOWDOWN * 1000L) < 1000;
+    }
+
+    private boolean isAnyShardMovingToSlowClock() {
+        return IntStream.range(0, cluster.shardMap().movingTo().length).anyMatch(this::isMovingToSlowClock);
     }
 
     // --- What users see ---
@@ -297,7 +303,7 @@ final class LivenessChecker {
         return group -> group.nodeIds().contains(nodeId);
     }
 
-    /** Returns a key for each of these groups that has a shard, by group name. */
+    /** Returns a key for each of these groups, by group name. Omits the shards that a slow clock can keep frozen. */
     private Map<String, byte[]> findKeys(Predicate<ShardMap.Group> groups) {
         ShardMap map = cluster.shardMap();
         int shards = map.shardGroups().length;
@@ -309,7 +315,7 @@ final class LivenessChecker {
         }
         Map<String, byte[]> keys = new TreeMap<>();
         for (int shard = 0; shard < shards; shard++) {
-            if (groups.test(map.owner(shard))) {
+            if (groups.test(map.owner(shard)) && !isMovingToSlowClock(shard)) {
                 keys.put(map.owner(shard).name(), keysByShard.get(shard));
             }
         }
@@ -351,7 +357,11 @@ final class LivenessChecker {
     }
 
     private boolean awaitMigrations() {
-        return retry("end of the migrations", LIMIT_MS, () -> cluster.shardMap().moves() == 0);
+        return retry(
+                "end of the migrations",
+                LIMIT_MS,
+                this::isAnyShardMovingToSlowClock,
+                () -> cluster.shardMap().moves() == 0);
     }
 
     private boolean moveShard(KvClient client) {
@@ -360,7 +370,7 @@ final class LivenessChecker {
         ShardMap.Group target = pick(map.dataGroups());
         BooleanSupplier isSettled = () -> cluster.shardMap().group(target.groupId()) == null
                 || cluster.shardMap().shardGroups()[shard] == target.groupId();
-        return retry("move of a shard", LIMIT_MS, () -> {
+        return retry("move of a shard", LIMIT_MS, this::isAnyShardMovingToSlowClock, () -> {
             if (!isSettled.getAsBoolean() && cluster.shardMap().moves() == 0) {
                 Change move = new Change.Move(shard, target.name());
                 succeeds("the move", client.admin().reconfigureAsync(move, 0, false));
