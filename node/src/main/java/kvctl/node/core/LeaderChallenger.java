@@ -296,7 +296,7 @@ final class LeaderChallenger implements LatencyMonitor.Groups {
         return ids;
     }
 
-    /** Returns a group's desired members and its leader. The map omits a leader that is being replaced. */
+    /** Returns a group's desired members and its leader, which the map may omit, or all nodes if no leader is known. */
     private List<Integer> findPossibleMembers(ShardMap.Group group) {
         int leaderId = raft.leaderId(group.groupId());
         return leaders.shardMap().nodes().stream()

@@ -242,12 +242,16 @@ final class PlacementChecker implements PlacementLog {
             int groupId = handover.groupId();
             if (cluster.leaderId(groupId) == handover.successorId()) {
                 takeoversWithoutMajority.remove(groupId);
-                actionCount++;
-                lastActionMs = nowMs();
+                countAction();
             } else if (oracle.canCommit(lastMap.group(groupId)) && areFaultsKnown(TAKEOVER_REACTION_MS)) {
                 takeoversWithoutMajority.remove(groupId);
             }
         }
+    }
+
+    private void countAction() {
+        actionCount++;
+        lastActionMs = nowMs();
     }
 
     private void onReplicasPlaced() {
@@ -271,8 +275,7 @@ final class PlacementChecker implements PlacementLog {
     }
 
     private void onAction(int groupId, int leaderId, int targetId, long reactionMs) {
-        actionCount++;
-        lastActionMs = nowMs();
+        countAction();
         lastActionUsByGroup.put(groupId, nowUs());
         if (areFaultsKnown(reactionMs) && oracle.canCommit(lastMap.group(groupId))) {
             unjudged.add(new Action(groupId, nowUs(), oracle.serviceOf(groupId)));
