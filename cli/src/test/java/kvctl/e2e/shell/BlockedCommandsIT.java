@@ -114,6 +114,23 @@ final class BlockedCommandsIT {
         assertPollIsAnnounced("topology", "export", "--format", "compose", "--out", out.toString());
     }
 
+    @Test
+    void pollOfTheNodesSkipsAPausedNode(@TempDir Path out) throws Exception {
+        kvctl.run("pause", "n3").assertSuccess();
+        KvctlRunner.RunningCommand export = kvctl.startCommand(
+                "--timeout", "10m", "topology", "export", "--format", "compose", "--out", out.toString());
+
+        try {
+            assertThat(export.process().waitFor(MAX_DURATION_S, TimeUnit.SECONDS))
+                    .as(export::readStderr)
+                    .isTrue();
+            export.awaitExit().assertSuccess();
+        } finally {
+            export.process().destroyForcibly();
+        }
+        assertThat(out).isNotEmptyDirectory();
+    }
+
     private void assertPollIsAnnounced(String... args) throws Exception {
         try (Debugger command = Debugger.launch(kvctl, args)) {
             command.runTo("Survey", "awaitNodeStatus");
