@@ -2,7 +2,7 @@
 # Installs kvctl or, with --test, runs its tests. The script is idempotent, and a repeated install is fast.
 set -eu
 
-min_java=17
+min_java=25
 prefix=${HOME:-/root}/.local
 mode=install
 tests=short
@@ -11,9 +11,9 @@ usage() {
   cat <<'END'
 usage: ./install.sh [--prefix DIR] [--library] [--test [--long | --soak]] [--help]
 
-  Installs a JDK (17 or newer) and Maven if they are missing, builds kvctl if the
-  sources are newer than the last build, and installs it as the single file
-  DIR/bin/kvctl (DIR defaults to ~/.local).
+  Installs a JDK (25 or newer) if it is missing, builds kvctl if the sources are
+  newer than the last build, and installs it as the single file DIR/bin/kvctl
+  (DIR defaults to ~/.local). The build needs Maven 3.10 or newer.
 
   --library  installs the Java client (kvctl:protocol) and the test kit
              (kvctl:testkit) into the local Maven repository, with sources and
@@ -21,8 +21,8 @@ usage: ./install.sh [--prefix DIR] [--library] [--test [--long | --soak]] [--hel
   --test     runs the unit tests, the simulators and a few tests with real
              processes; does not install kvctl.
   --long     with --test: runs the static checks and all tests that CI runs, and
-             first installs tmux, zsh, Chromium, Python, Redis, iproute2, HAProxy,
-             strace, Node.js and npm if they are missing.
+             first installs tmux, zsh, Chromium, Python, Redis, iproute2, HAProxy
+             and strace if they are missing. It needs Node.js 26 or newer.
   --soak     like --long, with new seeds, all variants and the longest tests. It
              also installs Prometheus, and Wine with a Windows JDK if it can.
 END
@@ -74,7 +74,7 @@ jdk_version() {
   printf '%s' "${version%%[!0-9]*}"
 }
 
-# Sets JAVA_HOME, which Maven uses, to a JDK that is new enough. Prefers the versions that kvctl is tested with.
+# Sets JAVA_HOME, which Maven uses, to a JDK that is new enough. Prefers the version that kvctl is tested with.
 find_jdk() {
   on_path=$(command -v javac || true)
   if [ -n "$on_path" ]; then on_path=$(readlink -f "$on_path" 2>/dev/null || printf '%s' "$on_path"); fi
@@ -95,7 +95,7 @@ find_jdk() {
     found=$(jdk_version "$home")
     case $found in
       '') ;;
-      17 | 21 | 25)
+      "$min_java")
         selected=$home
         break
         ;;
@@ -134,13 +134,11 @@ run_as_root() {
 }
 
 apt_install() {
-  jdk=default-jdk-headless
   run_as_root apt-get update || info "apt-get update failed; continuing with the existing package lists"
-  if apt-cache show openjdk-17-jdk-headless >/dev/null 2>&1; then jdk=openjdk-17-jdk-headless; fi
   packages=
   for tool in $missing; do
     case $tool in
-      jdk) packages="$packages $jdk" ;;
+      jdk) packages="$packages openjdk-$min_java-jdk-headless" ;;
       redis) packages="$packages redis-server" ;;
       *) packages="$packages $tool" ;;
     esac
@@ -169,14 +167,14 @@ advise_without_root() {
   case $missing in
     *jdk*) echo "  Java: unpack a JDK $min_java or newer from https://adoptium.net, and run: export JAVA_HOME=DIRECTORY" ;;
   esac
-  case $missing in
-    *maven*) echo "  Maven: unpack the binary archive from https://maven.apache.org/download.cgi, and run: export PATH=\"DIRECTORY/bin:\$PATH\"" ;;
-  esac
 }
+
+# Most distributions package an older Maven than pom.xml requires.
+have mvn || fail "missing: maven; unpack version 3.10 or newer from https://maven.apache.org/download.cgi, and run: \
+export PATH=\"DIRECTORY/bin:\$PATH\""
 
 missing=
 find_jdk || missing="$missing jdk"
-have mvn || missing="$missing maven"
 if [ "$mode" = test ]; then
   . .ci/test-sets.sh
   find_missing_test_programs
@@ -185,9 +183,9 @@ missing=${missing# }
 
 if [ -n "$missing" ]; then
   if [ "$(uname -s)" = Darwin ]; then
-    command='brew install openjdk@17 maven'
+    command="brew install openjdk@$min_java"
     [ $tests != soak ] || command="$command prometheus"
-    [ $tests = short ] || command="$command tmux python3 redis node coreutils; brew install --cask chromium"
+    [ $tests = short ] || command="$command tmux python3 redis coreutils; brew install --cask chromium"
     fail "missing: $missing; install them with: $command"
   fi
   find_root_command || fail "missing: $missing; $(advise_without_root)"
@@ -195,14 +193,13 @@ if [ -n "$missing" ]; then
   if have apt-get; then
     apt_install
   elif have dnf; then
-    install_packages java-17-openjdk-devel dnf install -y
+    install_packages "java-$min_java-openjdk-devel" dnf install -y
   elif have pacman; then
-    install_packages jdk17-openjdk pacman -S --noconfirm --needed
+    install_packages jdk-openjdk pacman -S --noconfirm --needed
   else
     fail "missing: $missing; found no apt-get, dnf or pacman, so install them yourself"
   fi || fail "could not install: $missing (see above); $(advise_without_root)"
   find_jdk || fail "no JDK $min_java or newer, even after installing one; set JAVA_HOME to one"
-  have mvn || fail "no mvn on PATH, even after installing maven"
 fi
 
 [ "$mode" != test ] || run_test_set

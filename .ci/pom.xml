@@ -15,13 +15,12 @@
   <description>Runs the compiler's linters and Error Prone on all modules in one pass. See .ci/check.</description>
 
   <properties>
-    <!-- 2.42.0 is the last version of Error Prone that runs on JDK 17. -->
-    <errorprone.version>2.42.0</errorprone.version>
+    <errorprone.version>2.54.0</errorprone.version>
     <!-- With a release option, javac's warning about sun.misc.Signal cannot be suppressed. The modules' own builds still
-         check that only the API of Java 17 is used. -->
+         check that only the API of Java 25 is used. -->
     <maven.compiler.release/>
-    <maven.compiler.source>17</maven.compiler.source>
-    <maven.compiler.target>17</maven.compiler.target>
+    <maven.compiler.source>25</maven.compiler.source>
+    <maven.compiler.target>25</maven.compiler.target>
     <!-- The files that the compiler checks; .ci/check selects the changed ones. -->
     <checked.files>**/*.java</checked.files>
   </properties>
@@ -111,7 +110,7 @@
     </dependency>
     <dependency>
       <groupId>com.atlassian.oai</groupId>
-      <artifactId>swagger-request-validator-core</artifactId>
+      <artifactId>openapi-request-validator-core</artifactId>
     </dependency>
   </dependencies>
 

@@ -12,8 +12,6 @@ find_missing_test_programs() {
     have python3 || missing="$missing python3"
     have redis-server || missing="$missing redis"
     have chromium || have chromium-browser || have google-chrome || missing="$missing chromium"
-    have node || missing="$missing nodejs"
-    have npm || missing="$missing npm"
   fi
   if [ "$tests" = soak ]; then
     { have prometheus && have promtool; } || missing="$missing prometheus"

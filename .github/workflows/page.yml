@@ -18,6 +18,7 @@ jobs:
       url: ${{ steps.deployed.outputs.page_url }}
     steps:
       - uses: actions/checkout@v6
+      - uses: ./.github/actions/toolchain
       - run: ./install.sh
       - run: install -D cli/target/raft.html site/index.html
       - uses: actions/upload-pages-artifact@v5

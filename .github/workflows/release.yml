@@ -17,6 +17,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # The upgrade test builds the previous release.
+      - uses: ./.github/actions/toolchain
       # The tests on network namespaces need root.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
       - name: Collect the executable, the in-browser simulator and the Java libraries

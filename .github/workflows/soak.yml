@@ -15,6 +15,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # The upgrade tests build earlier releases.
+      - uses: ./.github/actions/toolchain
       - uses: mamba-org/setup-micromamba@v3 # It installs the JDK for the tests under Wine.
       # The tests on network namespaces need root.
       - run: sudo --preserve-env env "PATH=$PATH" ./install.sh --test --soak
@@ -34,4 +35,5 @@ jobs:
       - uses: actions/checkout@v6
         with:
           path: My Courses
+      - uses: ./My Courses/.github/actions/toolchain
       - run: '"My Courses/install.sh" --test'

@@ -17,6 +17,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # The upgrade test builds the previous release.
+      - uses: ./.github/actions/toolchain
       # The tests on network namespaces need root.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
       - uses: actions/upload-artifact@v7
@@ -25,33 +26,12 @@ jobs:
           name: reports
           path: '**/target/*-reports/*.txt'
 
-  newer-jdks:
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        java: [21, 25]
-    steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: ${{ matrix.java }}
-          cache: maven
-      - name: Run the tests that need no multi-process cluster
-        run: mvn -B test
-
   macos:
     runs-on: macos-latest
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: 17
-          cache: maven
+      - uses: ./.github/actions/toolchain
       - name: Run the tests that need no multi-process cluster
         run: mvn -B test
       - name: Start a cluster and kill its leader
@@ -69,11 +49,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: 17
-          cache: maven
+      - uses: ./.github/actions/toolchain
       - name: Run a session on real nodes, the launcher and the REPL
         run: >-
           mvn -B verify -pl cli -am "-Dkvctl.tests=soak" "-Dtest=None" "-Dit.test=PortableSessionIT,WindowsIT"

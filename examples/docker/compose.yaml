@@ -48,7 +48,7 @@ services:
     build:
       context: .
       args:
-        JRE: ${JRE:-eclipse-temurin:17-jre}
+        JRE: ${JRE:-eclipse-temurin:25-jre}
   n2:
     <<: *node
     hostname: n2

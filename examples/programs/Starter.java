@@ -16,7 +16,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A starting point for your own replicated key-value store, using the Maelstrom protocol. It needs only JDK 17.
+ * A starting point for your own replicated key-value store, using the Maelstrom protocol. It needs only a JDK.
  *
  * <pre>
  * javac -d classes Starter.java

@@ -16,8 +16,7 @@ import java.util.zip.GZIPOutputStream;
 
 /**
  * Bundles the web UI and the simulated clusters into one self-contained HTML file. The build runs this class from
- * source in the module's directory: {@code java OneFile.java CORE.js OUT.html}. Java 17 then reads this file in the
- * system's code page, so it must be ASCII.
+ * source in the module's directory: {@code java OneFile.java CORE.js OUT.html}.
  */
 final class OneFile {
     private static final Path WEB_UI_DIR = Path.of("src/main/resources/kvctl/cli/ui/web");

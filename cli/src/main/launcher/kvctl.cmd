@@ -1,6 +1,6 @@
 @echo off
 rem Runs the kvctl.jar beside this file. KVCTL_JAVA selects the java command, and KVCTL_JAVA_OPTS adds JVM options.
-rem By default, it uses the first Java 17 or newer in JAVA_HOME, PATH or Program Files.
+rem By default, it uses the first Java 25 or newer in JAVA_HOME, PATH or Program Files.
 setlocal DisableDelayedExpansion
 set "_kv_jar=%~dp0kvctl.jar"
 for %%f in ("%_kv_jar%") do set "_kv_archive=%LOCALAPPDATA%\kvctl\cache%%~pnxf\command-%%~zf.jsa"
@@ -10,7 +10,7 @@ if not defined _kv_java if defined JAVA_HOME call :try_home "%JAVA_HOME%"
 if not defined _kv_java for /f "tokens=4" %%v in ('java -fullversion 2^>^&1') do call :try_version "%%~v" java
 if not defined _kv_java for /d %%v in ("%ProgramFiles%\*") do for /d %%h in ("%%~v\jdk*") do call :try_home "%%~h"
 if not defined _kv_java (
-  echo kvctl: needs Java 17 or newer; install one, or set KVCTL_JAVA to its java.exe>&2
+  echo kvctl: needs Java 25 or newer; install one, or set KVCTL_JAVA to its java.exe>&2
   exit /b 127
 )
 set _kv_share=-Xshare:auto
@@ -27,5 +27,5 @@ exit /b
 rem A word of an error message is compared as text, and fails the upper bound.
 :try_version
 if defined _kv_java exit /b
-for /f "delims=.+-" %%m in ("%~1") do if %%m geq 17 if %%m leq 999 set "_kv_java=%~2"
+for /f "delims=.+-" %%m in ("%~1") do if %%m geq 25 if %%m leq 999 set "_kv_java=%~2"
 exit /b

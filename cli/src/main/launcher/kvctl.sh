@@ -1,12 +1,12 @@
 #!/bin/sh
 # The kvctl launcher. The build appends the jar to this script, so the file runs both directly and with `java -jar`.
-#   KVCTL_JAVA       the java command; by default the first Java 17 or newer in JAVA_HOME, PATH or a standard location
+#   KVCTL_JAVA       the java command; by default the first Java 25 or newer in JAVA_HOME, PATH or a standard location
 #   KVCTL_JAVA_OPTS  additional JVM options; they come last, so they override the launcher's own
 # JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS and _JAVA_OPTIONS also apply, except for conflicting heap and collector options.
 #
 # Assigning to a variable that the caller has exported would change it for every program that kvctl starts. The names of
 # this script's variables therefore begin with _kv_, and any other variable is passed to save_variable first.
-_kv_min_java=17
+_kv_min_java=25
 _kv_build=00000000 # The build inserts the checksum of the jar.
 
 # The standard locations, as patterns separated by colons. install.sh evaluates the lines that assign this variable.
@@ -114,10 +114,10 @@ else
   unset IFS
   [ -n "$_kv_java" ] || fail "needs Java $_kv_min_java or newer, \
 found ${_kv_too_old:+only Java$_kv_too_old}${_kv_too_old:-none}; \
-install one (Debian, Ubuntu: sudo apt install openjdk-17-jre-headless) or set KVCTL_JAVA"
+install one (Debian, Ubuntu: sudo apt install openjdk-25-jre-headless) or set KVCTL_JAVA"
 fi
 
-# Tell the JVM which standard streams are terminals, and whether stdout is a pipe. Java 17 would need native code to
+# Tell the JVM which standard streams are terminals, and whether stdout is a pipe. It would need native code to
 # find out.
 _kv_tty=
 [ -t 0 ] && _kv_tty=0
@@ -156,11 +156,9 @@ if [ -n "$_kv_lock" ] && [ "$_kv_each" = -- ]; then
   [ ${#_kv_environment} -lt 131000 ] || _kv_environment=""
   export KVCTL_CALLER_ENVIRONMENT="$_kv_environment"
 fi
-# Java 17 can load archived heap objects from a class data sharing (CDS) archive only with G1.
 _kv_collector=-XX:+UseSerialGC
-[ -n "$_kv_startup_opts" ] && [ "$_kv_release" -eq 17 ] &&
-  _kv_collector="-XX:+UseG1GC -XX:ParallelGCThreads=1 -XX:ConcGCThreads=1"
-# Map the CDS archive at its preferred address. Relocating it to a random address takes as long as the command itself.
+# Map the class data sharing (CDS) archive at its preferred address. Relocating it to a random address takes as long as
+# the command itself.
 if [ "$_kv_release" -le 25 ]; then
   _kv_startup_opts="$_kv_startup_opts -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0"
 fi
@@ -214,8 +212,8 @@ case $_kv_plain${1:-} in
     ;;
   *) _kv_archive=command ;;
 esac
-# -cp starts faster than -jar, which reads the manifest. Nodes need its entries, and so does JLine from Java 24 on.
-if [ "${1:-}" = node ] || { [ $_kv_archive = command ] && [ "$_kv_release" -ge 24 ]; }; then
+# -cp starts faster than -jar, which reads the manifest. Nodes and JLine need its entries.
+if [ $_kv_archive = command ]; then
   set -- -jar "$_kv_self" "$@"
 else
   set -- -cp "$_kv_self" kvctl.cli.Main "$@"

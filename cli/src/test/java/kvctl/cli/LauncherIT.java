@@ -221,10 +221,10 @@ final class LauncherIT {
         assertThat(missing.code).isEqualTo(127);
         assertThat(missing.err.lines()).singleElement().asString().contains("/nowhere/java", "unset it");
 
-        Path old = createFakeJdk("11.0.2");
+        Path old = createFakeJdk("21.0.2");
         ProcessResult tooOld = run(Map.of("KVCTL_JAVA", old.toString()), COMMAND.toString(), "--version");
         assertThat(tooOld.code).isEqualTo(127);
-        assertThat(tooOld.err.lines()).singleElement().asString().contains("Java 11", "17 or newer");
+        assertThat(tooOld.err.lines()).singleElement().asString().contains("Java 21", "25 or newer");
     }
 
     @Test
@@ -292,7 +292,7 @@ final class LauncherIT {
     /** Every word of the script is tried as a variable, so the test also covers variables that are added later. */
     @Test
     void launcherDoesNotOverwriteCallersVariables() throws Exception {
-        Path jdk = createFakeJdk("17.0.1");
+        Path jdk = createFakeJdk("25.0.1");
         writeExecutableScript(jdk, "exec /usr/bin/env");
         Map<String, String> variables = new HashMap<>();
         for (String word :
@@ -380,7 +380,7 @@ final class LauncherIT {
     }
 
     private String createFakeJavaThatPrintsArgs() throws IOException {
-        Path java = createFakeJdk("21.0.1");
+        Path java = createFakeJdk("25.0.1");
         return writeExecutableScript(java, "for each in \"$@\"; do printf '<%s>\\n' \"$each\"; done")
                 .toString();
     }
@@ -454,7 +454,7 @@ final class LauncherIT {
         Path script = Files.copy(Path.of("../install.sh"), home.resolve("install.sh"));
         copyLauncherForInstallScript("/opt/homebrew", "/opt/homebrew");
         Path newest = createFakeJdkWithCompiler("26.0.1");
-        Path expected = createFakeJdkWithCompiler("21.0.2");
+        Path expected = createFakeJdkWithCompiler("25.0.2");
         String path = bin + ":" + expected.resolve("bin") + ":/usr/bin:/bin";
         for (String javaHome : List.of("/usr", newest.toString())) {
             ProcessResult result = run(Map.of("PATH", path, "JAVA_HOME", javaHome), "sh", script.toString(), "--test");
@@ -495,13 +495,13 @@ final class LauncherIT {
         Path script = Files.copy(Path.of("../install.sh"), home.resolve("install.sh"));
         Path root = home.resolve("my root");
         Path launcher = copyLauncherForInstallScript("/usr/lib/jvm|/usr/local/opt|/opt/|/Library", root + "$0");
-        String path = bin + ":" + createFakeJdkWithCompiler("11.0.2").resolve("bin") + ":/usr/bin:/bin";
+        String path = bin + ":" + createFakeJdkWithCompiler("21.0.2").resolve("bin") + ":/usr/bin:/bin";
         Map<String, String> env = Map.of("PATH", path, "HOME", root.toString());
         for (String location :
-                List.of("usr/local/opt/openjdk@21", ".sdkman/candidates/java/current", "opt/java/openjdk")) {
+                List.of("usr/local/opt/openjdk@25", ".sdkman/candidates/java/current", "opt/java/openjdk")) {
             Path jdk = root.resolve(location);
             Files.createDirectories(jdk.getParent());
-            Files.move(createFakeJdkWithCompiler("21.0.2"), jdk);
+            Files.move(createFakeJdkWithCompiler("25.0.2"), jdk);
             writeExecutableScript(jdk.resolve("bin/java"), "printf '%s' \"$0\"");
             run(env, "sh", script.toString(), "--test");
             assertThat(home.resolve("target/test.log")).hasContent(jdk.toString());

@@ -1,6 +1,6 @@
 package kvctl.protocol;
 
-/** The kinds of {@link Fault}. Java 17 checks that a switch expression covers an enum, but not a sealed type. */
+/** The kinds of {@link Fault}. Tests and the simulator enumerate them. */
 public enum FaultKind {
     CUT(Fault.Cut.class, Hello.OLDEST_VERSION),
     DELAY(Fault.Delay.class, Hello.OLDEST_VERSION),

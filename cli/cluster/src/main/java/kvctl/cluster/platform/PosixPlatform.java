@@ -167,7 +167,8 @@ public class PosixPlatform implements Platform {
 
     @Override
     public List<String> prepareCommand(List<String> command) {
-        return PosixCommandLine.prepare(command);
+        PosixCommandLine.validate(command);
+        return command;
     }
 
     @Override
@@ -191,14 +192,7 @@ public class PosixPlatform implements Platform {
     @Override
     public boolean isTerminal(int descriptor) {
         java.io.Console console = System.console();
-        if (console == null) {
-            return false;
-        }
-        try { // Since JDK 22 a console always exists, and isTerminal() reports whether it is a terminal.
-            return (boolean) java.io.Console.class.getMethod("isTerminal").invoke(console);
-        } catch (ReflectiveOperationException e) {
-            return true;
-        }
+        return console != null && console.isTerminal();
     }
 
     @Override

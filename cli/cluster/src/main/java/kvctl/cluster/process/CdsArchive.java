@@ -49,9 +49,6 @@ public final class CdsArchive {
     private static final int SCRIPT_HEADER_BYTES = 2_048;
     private static final String BUILD_ID_PREFIX = "_kv_build=";
 
-    /** The first Java version that can load classes from an archive in an already linked state. */
-    private static final int MIN_AOT_LINKING_VERSION = 24;
-
     /** Disables the C2 compiler, because the JVMs that record class lists exit before it would pay off. */
     private static final String C1_ONLY_FLAG = "-XX:TieredStopAtLevel=1";
 
@@ -247,9 +244,8 @@ public final class CdsArchive {
             dumpArchive(nodeList, nodeArchivePath(), temp, "-XX:+UseSerialGC");
             // A CDS archive includes heap objects only with the G1 collector, and kvctl commands can use those objects.
             dumpArchive(commandList, cliArchivePath(), temp, "-XX:+UseG1GC", "-Xmx128m");
-            String link =
-                    Runtime.version().feature() < MIN_AOT_LINKING_VERSION ? "-Xshare:dump" : "-XX:+AOTClassLinking";
-            dumpArchive(dataList, singleKeyCommandArchivePath(), temp, "-XX:+UseG1GC", "-Xmx128m", link);
+            dumpArchive(
+                    dataList, singleKeyCommandArchivePath(), temp, "-XX:+UseG1GC", "-Xmx128m", "-XX:+AOTClassLinking");
             deleteFilesOfOtherBuilds();
         } finally {
             ClusterDir.deleteTree(temp);

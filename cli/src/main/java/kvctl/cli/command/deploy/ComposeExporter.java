@@ -69,7 +69,7 @@ final class ComposeExporter {
                 build:
                   context: .
                   args:
-                    JRE: ${JRE:-eclipse-temurin:17-jre}
+                    JRE: ${JRE:-eclipse-temurin:25-jre}
             """;
 
     private ComposeExporter() {}

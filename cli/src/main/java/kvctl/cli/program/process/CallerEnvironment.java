@@ -50,9 +50,7 @@ public final class CallerEnvironment {
 
     private static void restoreSnapshot(Map<String, String> environment, String snapshot) {
         // This is the charset in which the JDK has decoded the environment.
-        Charset charset = Runtime.version().feature() == 17
-                ? Charset.defaultCharset()
-                : Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8"));
+        Charset charset = Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8"));
         Map<String, String> original = new HashMap<>();
         for (String entry : new String(Base64.getMimeDecoder().decode(snapshot), charset).split("\0", -1)) {
             int separator = entry.indexOf('=');

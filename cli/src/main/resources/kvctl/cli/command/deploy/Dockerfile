@@ -1,6 +1,6 @@
-# One node of a kvctl cluster, or any other kvctl command. JRE is an image with Java 17 or newer and a shell; curl makes
+# One node of a kvctl cluster, or any other kvctl command. JRE is an image with Java 25 or newer and a shell; curl makes
 # the health check of Compose cheaper.
-ARG JRE=eclipse-temurin:17-jre
+ARG JRE=eclipse-temurin:25-jre
 FROM ${JRE}
 COPY kvctl /usr/local/bin/kvctl
 # The locations of the node's files. Commands in the same container use the same certificates and tokens.

@@ -1,0 +1,21 @@
+name: toolchain
+description: Installs the versions of Java, Maven and Node.js that kvctl requires.
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: 25
+        cache: maven
+    - uses: actions/setup-node@v6
+      with:
+        node-version: 26
+    - name: Install Maven
+      shell: bash
+      working-directory: ${{ runner.temp }}
+      env:
+        VERSION: 3.10.3
+      run: |
+        curl -fsSL "https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/$VERSION/apache-maven-$VERSION-bin.tar.gz" | tar -xz
+        echo "$RUNNER_TEMP/apache-maven-$VERSION/bin" >>"$GITHUB_PATH"
