@@ -127,23 +127,23 @@
             </goals>
             <configuration>
               <compileSourceRoots>
-                <root>../raft/src/main/java</root>
-                <root>../raft/src/test/java</root>
-                <root>../raft/sim/src/main/java</root>
-                <root>../raft/sim/src/test/java</root>
-                <root>../protocol/src/main/java</root>
-                <root>../protocol/src/test/java</root>
-                <root>../storage/src/main/java</root>
-                <root>../storage/src/test/java</root>
-                <root>../node/topology/src/main/java</root>
-                <root>../cli/cluster/src/main/java</root>
-                <root>../node/src/main/java</root>
-                <root>../node/src/test/java</root>
-                <root>../node/sim/src/main/java</root>
-                <root>../node/sim/src/test/java</root>
-                <root>../cli/src/main/java</root>
-                <root>../cli/src/test/java</root>
-                <root>../cli/testkit/src/test/java</root>
+                <root>${project.basedir}/../raft/src/main/java</root>
+                <root>${project.basedir}/../raft/src/test/java</root>
+                <root>${project.basedir}/../raft/sim/src/main/java</root>
+                <root>${project.basedir}/../raft/sim/src/test/java</root>
+                <root>${project.basedir}/../protocol/src/main/java</root>
+                <root>${project.basedir}/../protocol/src/test/java</root>
+                <root>${project.basedir}/../storage/src/main/java</root>
+                <root>${project.basedir}/../storage/src/test/java</root>
+                <root>${project.basedir}/../node/topology/src/main/java</root>
+                <root>${project.basedir}/../cli/cluster/src/main/java</root>
+                <root>${project.basedir}/../node/src/main/java</root>
+                <root>${project.basedir}/../node/src/test/java</root>
+                <root>${project.basedir}/../node/sim/src/main/java</root>
+                <root>${project.basedir}/../node/sim/src/test/java</root>
+                <root>${project.basedir}/../cli/src/main/java</root>
+                <root>${project.basedir}/../cli/src/test/java</root>
+                <root>${project.basedir}/../cli/testkit/src/test/java</root>
               </compileSourceRoots>
               <testIncludes>
                 <include>${checked.files}</include>
@@ -162,14 +162,16 @@
                 <arg>-Xlint:all,-processing,-serial,-classfile,-options,-path</arg>
                 <!-- Java has no supported API for signals, so SignalDispatcher uses sun.misc.Signal. -->
                 <arg>-XDignore.symbol.file</arg>
-                <arg>-Werror</arg>
+                <!-- .ci/check fails on warnings, so it must see all of them. -->
+                <arg>-Xmaxwarns</arg>
+                <arg>10000</arg>
                 <arg>-XDcompilePolicy=byfile</arg>
                 <arg>--should-stop=ifError=FLOW</arg>
                 <!-- Stop after analysis, because each module generates its own class files. -->
                 <arg>--should-stop=ifNoError=FLOW</arg>
                 <!-- Error Prone's default errors remain errors, and the warnings listed below are promoted to errors.
                      The other warnings concern style and are disabled, because a warning that needs no action is
-                     noise. -->
+                     noise. ReferenceEquality stays a warning, so that .ci/check can exempt older files. -->
               <arg>-Xplugin:ErrorProne -XepDisableAllWarnings -XepDisableWarningsInGeneratedCode
                 -Xep:BadComparable:ERROR
                 -Xep:BoxedPrimitiveEquality:ERROR
@@ -188,7 +190,7 @@
                 -Xep:NarrowingCompoundAssignment:ERROR
                 -Xep:NonAtomicVolatileUpdate:ERROR
                 -Xep:ObjectToString:ERROR
-                -Xep:ReferenceEquality:ERROR
+                -Xep:ReferenceEquality:WARN
                 -Xep:StreamResourceLeak:ERROR
                 -Xep:StringCaseLocaleUsage:ERROR
                 -Xep:SynchronizeOnNonFinalField:ERROR

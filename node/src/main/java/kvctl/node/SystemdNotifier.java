@@ -51,7 +51,7 @@ final class SystemdNotifier {
      * CPU time, which does not advance while the thread hangs on a disk.
      */
     static SystemdNotifier monitoringCurrentThread() {
-        long thread = Thread.currentThread().getId();
+        long thread = Thread.currentThread().threadId();
         return new SystemdNotifier(
                 System.getenv("NOTIFY_SOCKET") == null ? null : SystemdNotifier::send,
                 () -> ManagementFactory.getThreadMXBean().getThreadCpuTime(thread));

@@ -59,8 +59,8 @@ public record ShardMap(
             String name,
             List<Integer> nodeIds,
             int leaderId,
-            /** Creates a group that has no hash ring. */
             @Nullable HashRing ring) {
+        /** Creates a group that has no hash ring. */
         public Group(int groupId, String name, List<Integer> nodeIds, int leaderId) {
             this(groupId, name, nodeIds, leaderId, null);
         }

@@ -44,7 +44,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class DeploymentIT {
     private static final String DEPLOYMENT = "deployment.md";
-    private static final String OPERATIONS = "operations.md";
     private static final String CONNECT =
             "export KVCTL_CLUSTER=db1:7101,db2:7101,db3:7101 KVCTL_TLS=certs KVCTL_TOKENS=certs";
     private static final String CLIENT_SERVICE = "team-client.shop";

@@ -64,7 +64,7 @@ final class JobProgressMonitorTest {
         for (int piece = 0; piece < 4; piece++) {
             nowMs += 2 * JobProgressMonitor.WINDOW_MS;
             monitor.beginIteration(nowMs);
-            monitor.report(JOB, new Progress(0, 1, piece * 100), FEEDERS);
+            monitor.report(JOB, new Progress(0, 1, piece * 100L), FEEDERS);
         }
 
         assertThat(monitor.tryAdmitWrite(FEEDERS, 1 << 20)).isTrue();

@@ -182,7 +182,7 @@ class ShardMigratorTest {
         MigrationProposalTracker proposals = new MigrationProposalTracker(raft, MigrationLimits.DEFAULT);
         long before = lastLogIndex();
         for (int i = 1; i <= 3; i++) {
-            proposals.setCurrentTime(i * 10 * MigrationProposalTracker.RETRY_DELAY_MS);
+            proposals.setCurrentTime(i * 10L * MigrationProposalTracker.RETRY_DELAY_MS);
             proposals.expireRetryDelays();
             proposals.proposeDeletion(GROUP, MigrationCommand.encodeDropCommand(0, 2), new BackgroundBudget(() -> 0));
         }

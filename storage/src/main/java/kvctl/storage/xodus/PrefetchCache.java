@@ -19,7 +19,7 @@ final class PrefetchCache {
     /** A record, or its first bytes. */
     record Entry(byte[] bytes, boolean isComplete) {
         long sizeBytes() {
-            return ENTRY_OVERHEAD_BYTES + bytes.length;
+            return (long) ENTRY_OVERHEAD_BYTES + bytes.length;
         }
     }
 
