@@ -107,8 +107,9 @@
                 <includes>
                   <include>kvctl:cluster</include>
                   <include>kvctl:topology</include>
-                  <include>com.fasterxml.jackson.core:jackson-core</include>
-                  <include>com.fasterxml.jackson.dataformat:jackson-dataformat-yaml</include>
+                  <include>tools.jackson.core:jackson-core</include>
+                  <include>tools.jackson.dataformat:jackson-dataformat-yaml</include>
+                  <include>org.snakeyaml:snakeyaml-engine</include>
                   <include>org.yaml:snakeyaml</include>
                 </includes>
               </artifactSet>
@@ -117,21 +118,21 @@
                   <artifact>*:*</artifact>
                   <excludes>
                     <exclude>**/module-info.class</exclude>
-                    <exclude>META-INF/maven/com.*/**</exclude>
+                    <exclude>META-INF/maven/tools.*/**</exclude>
                     <exclude>META-INF/maven/org.*/**</exclude>
                     <exclude>META-INF/services/**</exclude>
                     <exclude>META-INF/versions/**</exclude>
                   </excludes>
                 </filter>
                 <filter>
-                  <artifact>com.fasterxml.*:*</artifact>
+                  <artifact>tools.jackson.*:*</artifact>
                   <excludes>
                     <exclude>META-INF/LICENSE</exclude>
                     <exclude>META-INF/MANIFEST.MF</exclude>
                   </excludes>
                 </filter>
                 <filter>
-                  <artifact>org.yaml:*</artifact>
+                  <artifact>org.*yaml:*</artifact>
                   <excludes>
                     <exclude>META-INF/MANIFEST.MF</exclude>
                   </excludes>
@@ -140,12 +141,16 @@
               <!-- Topologies are YAML. Relocating the parser lets the application use its own version of it. -->
               <relocations>
                 <relocation>
-                  <pattern>com.fasterxml.jackson</pattern>
+                  <pattern>tools.jackson</pattern>
                   <shadedPattern>kvctl.shaded.jackson</shadedPattern>
                 </relocation>
                 <relocation>
                   <pattern>org.yaml.snakeyaml</pattern>
                   <shadedPattern>kvctl.shaded.snakeyaml</shadedPattern>
+                </relocation>
+                <relocation>
+                  <pattern>org.snakeyaml.engine</pattern>
+                  <shadedPattern>kvctl.shaded.snakeyaml.engine</shadedPattern>
                 </relocation>
               </relocations>
               <transformers>

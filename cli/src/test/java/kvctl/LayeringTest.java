@@ -72,7 +72,7 @@ final class LayeringTest {
                     + " arguments and side effects are returned as values";
 
     private static final String NETTY = "io.netty..";
-    private static final String JACKSON = "com.fasterxml..";
+    private static final String JACKSON = "tools.jackson..";
     private static final String JLINE = "org.jline..";
     private static final String SLF4J = "org.slf4j..";
     private static final String LOGBACK = "ch.qos.logback..";
@@ -154,7 +154,7 @@ final class LayeringTest {
             .that()
             .resideOutsideOfPackages("kvctl.node..", "kvctl.cli.program..")
             .should()
-            .dependOnClassesThat(resideInAPackage(JACKSON).and(not(resideInAPackage("com.fasterxml.jackson.core.."))))
+            .dependOnClassesThat(resideInAPackage(JACKSON).and(not(resideInAPackage("tools.jackson.core.."))))
             .because("the topology is the only YAML file, and databind would slow the startup of every"
                     + " command; the streaming parser is enough for reading JSON files");
 

@@ -2,11 +2,7 @@ package kvctl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -16,6 +12,12 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Checks backward compatibility by comparing the public names that the current build offers, such as options, routes
@@ -26,7 +28,9 @@ import java.util.TreeSet;
  * It never removes any.
  */
 public final class ReleasedNames {
-    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final ObjectMapper JSON = JsonMapper.builder()
+            .disable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+            .build();
     private static final String INDENT = "  ";
 
     private final Path file;
@@ -69,8 +73,8 @@ public final class ReleasedNames {
             while (parser.nextToken() != null) {
                 collectJsonFieldPaths("", JSON.readTree(parser), paths);
             }
-        } catch (IOException e) {
-            throw new UncheckedIOException(heading + " is not JSON: " + json, e);
+        } catch (JacksonException e) {
+            throw new AssertionError(heading + " is not JSON: " + json, e);
         }
     }
 
@@ -81,7 +85,7 @@ public final class ReleasedNames {
         for (Map.Entry<String, JsonNode> field : value.properties()) {
             String fieldPath = path.isEmpty() ? field.getKey() : path + "." + field.getKey();
             paths.add(
-                    fieldPath.equals("schema") ? "schema = " + field.getValue().asText() : fieldPath);
+                    fieldPath.equals("schema") ? "schema = " + field.getValue().asString() : fieldPath);
             collectJsonFieldPaths(fieldPath, field.getValue(), paths);
         }
     }

@@ -41,7 +41,7 @@ final class LauncherIT {
      */
     private static final List<String> SLOW_LOADING_PACKAGES = List.of(
             "io.netty.",
-            "com.fasterxml.",
+            "tools.jackson.",
             "org.yaml.",
             "org.jline.",
             "org.slf4j.",

@@ -40,7 +40,7 @@ final class OneShotCommandIT {
             "java.util.ServiceLoader", // ServiceLoader slows down startup because it scans the whole jar.
             "picocli.",
             "org.jline.",
-            "com.fasterxml.",
+            "tools.jackson.",
             "io.netty.",
             "ch.qos.logback.",
             "org.slf4j.",

@@ -2,8 +2,6 @@ package kvctl.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
@@ -17,6 +15,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * A copy of the keys under a prefix that uses only the HTTP API, as the manual describes: it lists the keys, and then
@@ -62,8 +62,8 @@ final class HttpCache {
             assertThat(response.statusCode()).isEqualTo(200);
             JsonNode page = JSON.readTree(String.join("", response.body().toList()));
             page.get("items").forEach(this::put);
-            position = page.path("position").asText(position);
-            cursor = page.path("next_cursor").asText();
+            position = page.path("position").asString(position);
+            cursor = page.path("next_cursor").asString();
         } while (!cursor.isEmpty());
     }
 
@@ -99,15 +99,15 @@ final class HttpCache {
             } else if (kind.equals("put")) {
                 put(JSON.readTree(field));
             } else if (kind.equals("delete") || kind.equals("expire")) {
-                entries.remove(JSON.readTree(field).get("key").asText());
+                entries.remove(JSON.readTree(field).get("key").asString());
             }
         }
     }
 
     private void put(JsonNode item) {
         entries.put(
-                item.get("key").asText(),
-                describe(item.get("value").asText(), item.get("version").asLong()));
+                item.get("key").asString(),
+                describe(item.get("value").asString(), item.get("version").asLong()));
     }
 
     private HttpResponse<Stream<String>> get(String path) throws InterruptedException {

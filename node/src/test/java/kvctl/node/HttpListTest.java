@@ -5,8 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -41,6 +39,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** Tests {@code /v1/keys} on n1. Group g1 is on n1, and group g2 is on n2. */
 @Tag("ci")
@@ -84,7 +84,7 @@ final class HttpListTest {
                     .as("only the first page has a position")
                     .isEqualTo(pages.isEmpty());
             pages.add(page);
-            cursor = page.path("next_cursor").asText();
+            cursor = page.path("next_cursor").asString();
         } while (!cursor.isEmpty());
         return pages;
     }
@@ -95,7 +95,7 @@ final class HttpListTest {
 
     private static byte[] bytesOf(JsonNode item, String field) throws IOException {
         return item.has(field)
-                ? item.get(field).asText().getBytes(UTF_8)
+                ? item.get(field).asString().getBytes(UTF_8)
                 : item.get(field + "_base64").binaryValue();
     }
 
@@ -231,7 +231,7 @@ final class HttpListTest {
 
             assertItemsEqual(expected, itemsOf(pages));
             for (JsonNode page : pages) {
-                assertThat(String.join("", page.findValuesAsText("value")).length())
+                assertThat(String.join("", page.findValuesAsString("value")).length())
                         .isLessThan(MemoryBudget.MAX_MESSAGE_BYTES);
             }
             for (MemoryShare share : List.of(budget.share(Share.GATEWAY_REQUESTS), budget.share(Share.RESPONSES))) {

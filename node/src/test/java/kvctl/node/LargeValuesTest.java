@@ -6,8 +6,6 @@ import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -37,6 +35,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Tests that a node process with the default heap size can deliver maximum-size values through reads, watches,
@@ -323,7 +323,7 @@ class LargeValuesTest {
         JsonNode fields = new ObjectMapper().readTree(json);
         assertThat(fields.has("version")).isTrue();
         return fields.has("value")
-                ? utf8Bytes(fields.get("value").textValue())
+                ? utf8Bytes(fields.get("value").stringValue())
                 : fields.get("value_base64").binaryValue();
     }
 }

@@ -4,8 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,6 +36,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** Runs {@code cluster recover} on real nodes, in the situations that {@link DiskLossPlan} generates. */
 final class GeneratedDiskLossIT {
@@ -109,7 +109,7 @@ final class GeneratedDiskLossIT {
             JsonNode result = recover();
 
             assertKeysAreRecovered(client, result);
-            Path kept = Path.of(result.get("backup").asText()).getParent();
+            Path kept = Path.of(result.get("backup").asString()).getParent();
             assertThat(hashStoppedNodesAndBackup(kept)).as("%s", plan).isEqualTo(filesBefore);
             for (String node : plan.findNodes(Fate.SURVIVES)) {
                 assertThat(new ClusterDir(kept).dataDir(node).resolve("promises"))
@@ -247,7 +247,7 @@ final class GeneratedDiskLossIT {
     private static Set<Integer> parseRanges(JsonNode ranges) {
         Set<Integer> shards = new TreeSet<>();
         for (JsonNode range : ranges) {
-            String[] ends = range.asText().split("-", -1);
+            String[] ends = range.asString().split("-", -1);
             IntStream.rangeClosed(Integer.parseInt(ends[0]), Integer.parseInt(ends[ends.length - 1]))
                     .forEach(shards::add);
         }

@@ -1,7 +1,5 @@
 package kvctl.e2e.compatibility;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -10,6 +8,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import kvctl.e2e.KvctlRunner;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** The parts of a command's result on which scripts rely: its exit code, JSON fields with their types, and TSV columns. */
 final class OutputShape {
@@ -37,7 +37,7 @@ final class OutputShape {
     private void addJsonLines(String stream, String text) throws IOException {
         for (String line : text.lines().filter(each -> each.startsWith("{\"")).toList()) {
             JsonNode value = JSON.readTree(line);
-            addJson(stream + value.path("schema").asText(), value);
+            addJson(stream + value.path("schema").asString(), value);
         }
     }
 

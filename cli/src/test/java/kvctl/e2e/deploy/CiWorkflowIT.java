@@ -2,8 +2,6 @@ package kvctl.e2e.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -11,6 +9,8 @@ import java.util.stream.Collectors;
 import kvctl.e2e.KvctlRunner;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.dataformat.yaml.YAMLMapper;
 
 /** Runs the kvctl commands of the CI workflow as a runner does: in {@code bash -e}, without a terminal. */
 final class CiWorkflowIT {
@@ -23,7 +23,7 @@ final class CiWorkflowIT {
     void kvctlCommandsOfTheWorkflowSucceed() throws Exception {
         List<String> steps = new YAMLMapper()
                 .readTree(WORKFLOW.toFile()).findValues("run").stream()
-                        .map(JsonNode::asText)
+                        .map(JsonNode::asString)
                         .filter(step -> step.contains("kvctl "))
                         .toList();
         assertThat(steps).isNotEmpty();

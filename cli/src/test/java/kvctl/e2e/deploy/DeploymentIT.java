@@ -5,8 +5,6 @@ import static kvctl.e2e.deploy.OperatorMachine.fromOutput;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,6 +32,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Deploys the files of {@code topology export} on {@link VirtualHosts}, and follows the procedures of the manual while
@@ -325,7 +325,7 @@ final class DeploymentIT {
         String status = operator.run("kvctl status -o json 2>/dev/null || true");
         for (JsonNode group : new ObjectMapper().readTree(status).path("groups")) {
             Set<String> nodes = new TreeSet<>();
-            group.path("replicas").forEach(node -> nodes.add(node.asText()));
+            group.path("replicas").forEach(node -> nodes.add(node.asString()));
             groups.add(nodes);
         }
         return groups;

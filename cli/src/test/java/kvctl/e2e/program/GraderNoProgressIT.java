@@ -15,8 +15,8 @@ final class GraderNoProgressIT extends GraderTestBase {
                         programWith("hides-its-term") + " {snapshot_entries}", "TwoCandidates Snapshot --patience 0.3")
                 .assertExitCode(12);
 
-        assertThat(row(result, "TwoCandidates").path("reason").asText()).contains("did not find the term");
-        assertThat(row(result, "Snapshot").path("reason").asText()).contains("the leader sent no snapshot");
+        assertThat(row(result, "TwoCandidates").path("reason").asString()).contains("did not find the term");
+        assertThat(row(result, "Snapshot").path("reason").asString()).contains("the leader sent no snapshot");
     }
 
     @Test
@@ -25,11 +25,12 @@ final class GraderNoProgressIT extends GraderTestBase {
                         programWith("stops-after-its-first-term"), "Operations PausedLeader LeaderCrash --patience 0.3")
                 .assertExitCode(10);
 
-        assertThat(row(result, "Startup").path("verdict").asText()).isEqualTo("pass");
-        assertThat(row(result, "Operations").path("verdict").asText()).isEqualTo("pass");
-        assertThat(row(result, "PausedLeader").path("failure").asText()).isEqualTo("hang");
-        assertThat(row(result, "PausedLeader").path("seen").asText()).contains("hangs", "printed 'KeyError: 'votes''");
-        assertThat(row(result, "LeaderCrash").path("reason").asText()).contains("hangs, as in PausedLeader");
+        assertThat(row(result, "Startup").path("verdict").asString()).isEqualTo("pass");
+        assertThat(row(result, "Operations").path("verdict").asString()).isEqualTo("pass");
+        assertThat(row(result, "PausedLeader").path("failure").asString()).isEqualTo("hang");
+        assertThat(row(result, "PausedLeader").path("seen").asString())
+                .contains("hangs", "printed 'KeyError: 'votes''");
+        assertThat(row(result, "LeaderCrash").path("reason").asString()).contains("hangs, as in PausedLeader");
     }
 
     @Test
@@ -41,7 +42,7 @@ final class GraderNoProgressIT extends GraderTestBase {
         KvctlRunner.CommandResult misnamed =
                 grade(programWith("envelope"), arguments + "ask=vote-request").assertExitCode(12);
 
-        assertThat(row(misnamed, "StaleCandidate").path("reason").asText()).contains("--message-types");
+        assertThat(row(misnamed, "StaleCandidate").path("reason").asString()).contains("--message-types");
     }
 
     @Test
@@ -66,6 +67,6 @@ final class GraderNoProgressIT extends GraderTestBase {
         KvctlRunner.CommandResult result = grade(
                         programWith("first-cluster-elects-once"), "LostVoteRequests --patience 0.3")
                 .assertSuccess();
-        assertThat(row(result, "LostVoteRequests").path("verdict").asText()).isEqualTo("pass");
+        assertThat(row(result, "LostVoteRequests").path("verdict").asString()).isEqualTo("pass");
     }
 }

@@ -2,12 +2,12 @@ package kvctl.e2e.program;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.e2e.KvctlRunner;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 /** Tests the grader's search of random schedules, which runs up to 40 clusters. */
 @Tag("alone")
@@ -42,7 +42,7 @@ final class GraderSearchIT extends GraderTestBase {
                 .matcher(search.path("steps").toString());
         assertThat(lengths.find()).isTrue();
         assertThat(Integer.parseInt(lengths.group(2))).isLessThan(Integer.parseInt(lengths.group(1)));
-        assertThat(search.path("failure").asText()).isEqualTo("violation");
-        kvctl.run("check", search.path("evidence").asText() + "/history.json").assertExitCode(11);
+        assertThat(search.path("failure").asString()).isEqualTo("violation");
+        kvctl.run("check", search.path("evidence").asString() + "/history.json").assertExitCode(11);
     }
 }

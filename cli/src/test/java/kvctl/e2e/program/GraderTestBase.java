@@ -3,8 +3,6 @@ package kvctl.e2e.program;
 import static kvctl.cluster.process.ExternalProgramCommand.shellQuote;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -12,6 +10,8 @@ import kvctl.e2e.KvctlRunner;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /** The base of tests that run {@code kvctl verify --program} on variants of the example Raft implementation. */
 abstract class GraderTestBase {
@@ -57,7 +57,7 @@ abstract class GraderTestBase {
     static JsonNode row(KvctlRunner.CommandResult result, String scenario) throws Exception {
         return new JsonMapper()
                 .readTree(result.out()).findParents("verdict").stream()
-                        .filter(row -> row.path("name").asText().equals(scenario))
+                        .filter(row -> row.path("name").asString().equals(scenario))
                         .findFirst()
                         .orElseThrow();
     }

@@ -3,7 +3,6 @@ package kvctl.e2e.program;
 import static kvctl.cluster.process.ExternalProgramCommand.shellQuote;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -20,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.ObjectMapper;
 
 /** Tests that no process of an external program outlives its node, however the node or kvctl is terminated. */
 @EnabledOnOs(OS.LINUX)
@@ -69,7 +69,7 @@ final class ProgramProcessesIT {
         Poll.until(SIGNAL_BURST_MS, 2, () -> !grader.process().toHandle().destroy());
 
         String json = grader.awaitExit().assertExitCode(143).out();
-        assertThat(new ObjectMapper().readTree(json).findValuesAsText("name")).contains("Startup", "Restart");
+        assertThat(new ObjectMapper().readTree(json).findValuesAsString("name")).contains("Startup", "Restart");
         assertThat(startedProcesses).allMatch(process -> process.life() == Life.GONE);
     }
 

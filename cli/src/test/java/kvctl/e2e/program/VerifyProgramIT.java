@@ -4,8 +4,6 @@ import static kvctl.cluster.process.ExternalProgramCommand.shellQuote;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -13,6 +11,8 @@ import kvctl.cluster.view.Poll;
 import kvctl.e2e.KvctlRunner;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Tests the options, error reports and evidence of {@code kvctl verify --program}. */
 final class VerifyProgramIT extends GraderTestBase {
@@ -48,13 +48,13 @@ final class VerifyProgramIT extends GraderTestBase {
         KvctlRunner.CommandResult result = grade(writeUnreplicatedStore("sending a reply"), "Figure8 Search")
                 .assertSuccess();
 
-        assertThat(row(result, "Figure8").path("reason").asText()).contains("the rules of Raft do not apply");
+        assertThat(row(result, "Figure8").path("reason").asString()).contains("the rules of Raft do not apply");
         assertThat(result.err()).containsOnlyOnce("warning: ").contains("Write logs to standard error");
         assertThat(new JsonMapper()
                         .readTree(result.out())
                         .path("warnings")
                         .path(0)
-                        .asText())
+                        .asString())
                 .contains("sending a reply");
     }
 
@@ -69,9 +69,10 @@ final class VerifyProgramIT extends GraderTestBase {
         JsonNode later = row(grade(program, arguments), "LeaderCrash");
 
         assertThat(List.of(
-                        first.path("evidence").asText(), second.path("evidence").asText()))
+                        first.path("evidence").asString(),
+                        second.path("evidence").asString()))
                 .containsExactlyInAnyOrder("class/LeaderCrash", "class/LeaderCrash-2");
-        assertThat(later.path("evidence").asText()).isEqualTo("class/LeaderCrash");
+        assertThat(later.path("evidence").asString()).isEqualTo("class/LeaderCrash");
         assertThat(temp.resolve("class/LeaderCrash-2/rerun.sh")).content().contains("kill n0", "--evidence class");
     }
 
@@ -80,7 +81,7 @@ final class VerifyProgramIT extends GraderTestBase {
         KvctlRunner.CommandResult result =
                 grade(programWith("none"), "--time-limit 1s").assertExitCode(12);
 
-        assertThat(row(result, "Search").path("reason").asText()).isEqualTo("the time limit was reached");
+        assertThat(row(result, "Search").path("reason").asString()).isEqualTo("the time limit was reached");
     }
 
     @Test

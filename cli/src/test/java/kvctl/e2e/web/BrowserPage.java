@@ -4,9 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -32,6 +29,9 @@ import java.util.stream.Stream;
 import kvctl.Chromium;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cluster.local.ProcessRef;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Drives a page in a real Chromium browser through the Chrome DevTools Protocol, so that tests can inspect it and click
@@ -184,20 +184,20 @@ public final class BrowserPage implements AutoCloseable {
         JsonNode details;
         try {
             details = new ObjectMapper().readTree(event).at("/params/exceptionDetails");
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             return event;
         }
         JsonNode thrown = details.path("exception");
         String description =
-                thrown.path("description").asText(thrown.path("value").asText());
+                thrown.path("description").asString(thrown.path("value").asString());
         if (!description.contains("\n    at ")) { // A syntax error has no stack, nor has a value that is not an Error.
             description += "\n    at %s:%d"
                     .formatted(
-                            details.path("url").asText(),
+                            details.path("url").asString(),
                             details.path("lineNumber").asInt() + 1);
         }
         // The self-contained pages load each script from a data: URL, which contains the whole script.
-        return details.path("text").asText() + " " + description.replaceAll("data:text/javascript[^:\\s]*", "data:");
+        return details.path("text").asString() + " " + description.replaceAll("data:text/javascript[^:\\s]*", "data:");
     }
 
     private void sendDevToolsRequest(int id, String method, String parameters) {

@@ -2,18 +2,18 @@ package kvctl.node.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import java.io.ByteArrayOutputStream;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.lang.reflect.RecordComponent;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.core.json.JsonFactory;
 
 /**
  * Serializes values to JSON: records and maps become objects, and iterables become arrays. A byte array is written as a
@@ -24,7 +24,9 @@ import org.jspecify.annotations.Nullable;
 final class Json {
     static final String BASE64_SUFFIX = "_base64";
 
-    private static final JsonFactory FACTORY = new JsonFactory();
+    /** The defaults of Jackson 2 escape supplementary characters, as all releases have done. */
+    private static final JsonFactory FACTORY =
+            JsonFactory.builderWithJackson2Defaults().build();
 
     /**
      * The size of the largest value that is JSON-escaped in memory before it is sent. A longer value is escaped in
@@ -40,11 +42,9 @@ final class Json {
 
     static byte[] encode(Object value) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-        try (JsonGenerator generator = FACTORY.createGenerator(bytes)) {
+        try (JsonGenerator generator = FACTORY.createGenerator(ObjectWriteContext.empty(), bytes)) {
             new Json(generator).writeValue(value);
             generator.writeRaw('\n');
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
         return bytes.toByteArray();
     }
@@ -63,11 +63,11 @@ final class Json {
         return ByteBufUtil.isText(Unpooled.wrappedBuffer(bytes), UTF_8);
     }
 
-    static JsonParser createParser(byte[] text) throws IOException {
-        return FACTORY.createParser(text);
+    static JsonParser createParser(byte[] text) {
+        return FACTORY.createParser(ObjectReadContext.empty(), text);
     }
 
-    private void writeValue(@Nullable Object value) throws IOException {
+    private void writeValue(@Nullable Object value) {
         if (value instanceof Number number) {
             out.writeNumber(number.longValue());
         } else if (value instanceof Boolean flag) {
@@ -93,14 +93,14 @@ final class Json {
         }
     }
 
-    private void writeField(String name, Object value) throws IOException {
+    private void writeField(String name, Object value) {
         if (!(value instanceof byte[] bytes)) {
-            out.writeFieldName(name);
+            out.writeName(name);
             writeValue(value);
         } else if (isUtf8(bytes)) {
-            out.writeStringField(name, new String(bytes, UTF_8));
+            out.writeStringProperty(name, new String(bytes, UTF_8));
         } else {
-            out.writeBinaryField(name + BASE64_SUFFIX, bytes);
+            out.writeBinaryProperty(name + BASE64_SUFFIX, bytes);
         }
     }
 

@@ -2,7 +2,6 @@ package kvctl.node.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -11,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import kvctl.node.gateway.ChunkedContent;
+import tools.jackson.core.io.JsonStringEncoder;
 
 /**
  * A JSON document whose keys and values are escaped only while it is written, because escaping can make them six times

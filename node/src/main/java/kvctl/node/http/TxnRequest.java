@@ -3,11 +3,7 @@ package kvctl.node.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.dynatrace.hash4j.hashing.Hashing;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.JsonToken;
 import io.netty.handler.codec.http.HttpResponseStatus;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.LinkedHashMap;
@@ -22,6 +18,10 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Txn;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.exc.JacksonIOException;
 
 /**
  * A transaction parsed from the JSON body of an HTTP request. Unknown fields are rejected, because a misspelled
@@ -92,22 +92,22 @@ record TxnRequest(Txn txn, @Nullable RequestId id) {
         Txn txn;
         try (JsonParser in = Json.createParser(body)) {
             txn = readTxn(in);
-        } catch (JsonProcessingException e) {
+        } catch (JacksonIOException e) {
+            throw invalidTxn("The body is not UTF-8 text");
+        } catch (JacksonException e) {
             throw invalidTxn("The body is not JSON: "
                     + e.getOriginalMessage().lines().findFirst().orElse(""));
-        } catch (IOException e) {
-            throw invalidTxn("The body is not UTF-8 text");
         }
         long fingerprint = Hashing.xxh3_64().hashBytesToLong(body);
         return new TxnRequest(
                 txn, id == null ? null : KeyRequest.toRequestId(id, txn.firstKey(), fingerprint, epochMs));
     }
 
-    private static Txn readTxn(JsonParser in) throws IOException, HttpException {
+    private static Txn readTxn(JsonParser in) throws HttpException {
         List<Txn.Condition> conditions = new ArrayList<>();
         List<Txn.Write> writes = new ArrayList<>();
         checkValid(in.nextToken() == JsonToken.START_OBJECT, "The body is not an object");
-        for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
+        for (String name = in.nextName(); name != null; name = in.nextName()) {
             switch (name) {
                 case "if" -> readConditionsOrWrites(in, name, TxnRequest::parseCondition, conditions);
                 case "then" -> readConditionsOrWrites(in, name, TxnRequest::parseWrite, writes);
@@ -119,7 +119,7 @@ record TxnRequest(Txn txn, @Nullable RequestId id) {
     }
 
     private static <T> void readConditionsOrWrites(JsonParser in, String arrayName, StepParser<T> parser, List<T> steps)
-            throws IOException, HttpException {
+            throws HttpException {
         checkValid(in.nextToken() == JsonToken.START_ARRAY, "'" + arrayName + "' is not an array");
         while (in.nextToken() != JsonToken.END_ARRAY) {
             TxnStepFields fields = new TxnStepFields(arrayName + "[" + steps.size() + "]", new TreeMap<>());
@@ -127,13 +127,13 @@ record TxnRequest(Txn txn, @Nullable RequestId id) {
             checkValid(
                     steps.size() < Limits.MAX_TXN_STEPS,
                     "'" + arrayName + "' has more than " + Limits.MAX_TXN_STEPS + " items");
-            for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
+            for (String name = in.nextName(); name != null; name = in.nextName()) {
                 JsonToken token = in.nextToken();
                 checkValid(
                         token.isScalarValue() && token != JsonToken.VALUE_NULL,
                         "The " + name + " of " + fields.location + " is not a string or a number");
                 checkValid(
-                        fields.remaining.put(name, in.getText()) == null,
+                        fields.remaining.put(name, in.getString()) == null,
                         fields.location + " has the field " + name + " twice");
             }
             steps.add(parser.parse(fields));

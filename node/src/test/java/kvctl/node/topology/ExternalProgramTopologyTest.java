@@ -7,6 +7,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests topologies whose nodes run an external program instead of the built-in store. */
 final class ExternalProgramTopologyTest {
@@ -25,6 +27,14 @@ final class ExternalProgramTopologyTest {
         assertThat(Topology.parse("t.yaml", topology.toYaml())).isEqualTo(topology);
         assertThat(Topology.defaults("demo", 1, 1, 7101).shardMap().isOfPrograms())
                 .isFalse();
+    }
+
+    /** The escapes {@code \N}, {@code \L} and {@code \P} are line breaks in YAML 1.1, but not in YAML 1.2. */
+    @ParameterizedTest
+    @ValueSource(strings = {" \\N b", "a\\Lb", "a \\P b", "0x1f", "1_000", "null", "~", "a\\nb", "a\\n\\Lb"})
+    void commandSurvivesWritingAndReading(String escapedCommand) {
+        Topology topology = Topology.parse("t.yaml", NODES + "program: \"" + escapedCommand + "\"\n");
+        assertThat(Topology.parse("t.yaml", topology.toYaml())).isEqualTo(topology);
     }
 
     @Test

@@ -1,12 +1,12 @@
 package kvctl.cli.program.grader;
 
-import com.fasterxml.jackson.core.JsonPointer;
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JsonPointer;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Reads the role and the term of a program's messages. {@link MessageRoleInference} creates it.
@@ -39,13 +39,13 @@ record MessageClassifier(
     static String readType(JsonNode body, JsonPointer typeField) {
         JsonNode value = body.at(typeField);
         if (value.isObject() && value.size() == 1) {
-            return value.fieldNames().next();
+            return value.propertyNames().iterator().next();
         }
-        return (value.isValueNode() ? value : body.at(TYPE)).asText();
+        return (value.isValueNode() ? value : body.at(TYPE)).asString("");
     }
 
     static boolean isClientMessage(JsonNode body) {
-        return CLIENT_TYPES.contains(body.at(TYPE).asText());
+        return CLIENT_TYPES.contains(body.at(TYPE).asString(""));
     }
 
     MessageRole classify(JsonNode body) {
@@ -61,13 +61,13 @@ record MessageClassifier(
 
     private static boolean hasPreVoteFlag(JsonNode object) {
         return object.properties().stream()
-                .anyMatch(field -> field.getValue().booleanValue()
+                .anyMatch(field -> field.getValue().booleanValue(false)
                         ? PRE_VOTE_FLAG.matcher(field.getKey()).matches()
                         : hasPreVoteFlag(field.getValue()));
     }
 
     /** Returns the term of a vote request, or 0 if it is unknown. */
     long readTerm(JsonNode voteRequest) {
-        return termField == null ? 0 : voteRequest.at(termField).asLong();
+        return termField == null ? 0 : voteRequest.at(termField).asLong(0);
     }
 }

@@ -1,7 +1,5 @@
 package kvctl.cli.program.grader;
 
-import com.fasterxml.jackson.core.JsonPointer;
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -17,6 +15,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.program.grader.ObservedTraffic.Sample;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JsonPointer;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Infers the roles of a program's message types, whose names and fields differ between programs. Appends are what a
@@ -54,7 +54,7 @@ final class MessageRoleInference {
     static @Nullable MessageClassifier infer(
             ObservedTraffic traffic, List<Sample> election, Map<String, MessageRole> namedRoles) {
         Set<JsonPointer> typeFields = new LinkedHashSet<>(List.of(MessageClassifier.TYPE));
-        List<Predicate<JsonNode>> preferences = List.of(JsonNode::isTextual, JsonNode::isObject, JsonNode::isInt);
+        List<Predicate<JsonNode>> preferences = List.of(JsonNode::isString, JsonNode::isObject, JsonNode::isInt);
         for (Predicate<JsonNode> isPreferred : preferences) {
             listFields(traffic.idle().get(0).body()).forEach((field, value) -> {
                 if (isPreferred.test(value) && typeFields.size() < MAX_TYPE_FIELDS) {
@@ -154,8 +154,8 @@ final class MessageRoleInference {
         }
         return listFields(request.body()).keySet().stream()
                 .filter(field -> {
-                    long oldTerm = oldRequest.body().at(field).asLong();
-                    long term = request.body().at(field).asLong();
+                    long oldTerm = oldRequest.body().at(field).asLong(0);
+                    long term = request.body().at(field).asLong(0);
                     return oldTerm > 0 && term > oldTerm && hasNumber(oldAppend, oldTerm) && hasNumber(append, term);
                 })
                 .max(Comparator.comparing(
@@ -164,7 +164,7 @@ final class MessageRoleInference {
     }
 
     private static boolean hasNumber(Sample sample, long number) {
-        return listFields(sample.body()).values().stream().anyMatch(value -> value.asLong() == number);
+        return listFields(sample.body()).values().stream().anyMatch(value -> value.asLong(0) == number);
     }
 
     private static @Nullable Sample findLast(

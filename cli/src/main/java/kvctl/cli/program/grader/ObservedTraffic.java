@@ -1,10 +1,10 @@
 package kvctl.cli.program.grader;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The messages that a cluster of three nodes sent in the first three phases of the scenario {@code Startup}, each in
@@ -18,7 +18,7 @@ record ObservedTraffic(List<Sample> startup, List<Sample> write, List<Sample> id
     /** A message between two nodes, and the time at which it was sent. */
     record Sample(String from, String to, JsonNode body, long atNs) {
         boolean hasReplyId() {
-            return body.path("in_reply_to").asLong() > 0;
+            return body.path("in_reply_to").asLong(0) > 0;
         }
     }
 

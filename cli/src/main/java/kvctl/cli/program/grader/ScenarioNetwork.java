@@ -1,6 +1,5 @@
 package kvctl.cli.program.grader;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -11,6 +10,7 @@ import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import kvctl.cli.program.host.InterceptedMessage;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The network between the nodes of a scenario. It applies the current rule to each message, and counts the messages so
@@ -76,7 +76,7 @@ final class ScenarioNetwork implements Consumer<InterceptedMessage> {
             wonTerms.put(message.from(), requestedTerms.get(message.from()));
             lastElected = message.from();
         }
-        store.add(intercepted, message, term, body.path("in_reply_to").asLong(), rule.decide(message));
+        store.add(intercepted, message, term, body.path("in_reply_to").asLong(0), rule.decide(message));
         activityListener.run();
     }
 

@@ -2,7 +2,6 @@ package kvctl.cli.program.grader;
 
 import static kvctl.cli.program.grader.ProgramScenario.Requirement.RAFT_MESSAGES;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +12,7 @@ import kvctl.cli.program.grader.Elections.Roles;
 import kvctl.cli.program.grader.ScenarioClient.Attempt;
 import kvctl.cli.program.grader.ScenarioNetwork.Message;
 import kvctl.cli.program.process.EmbeddedProgramCluster;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The scenario {@code Snapshot}, which keeps a follower away until it needs a snapshot, and then reads that follower's

@@ -1,10 +1,10 @@
 package kvctl.cli.program.host;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import kvctl.cli.program.host.MessageLogEntry.Outcome;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A message from one external program to another, which the owner of an {@linkplain ExternalProgramHost#embedded

@@ -1,8 +1,5 @@
 package kvctl.cli.program.host;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.charset.StandardCharsets;
 import kvctl.cli.program.host.ExternalProgramDriver.ProgramResponseFactory;
 import kvctl.protocol.Request;
@@ -10,6 +7,9 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 import kvctl.text.Bytes;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Translates kvctl requests into requests of Maelstrom's {@code lin-kv} workload, and {@code lin-kv} replies into kvctl
@@ -41,12 +41,12 @@ final class LinKvCodec {
             return MaelstromMessage.newBody("read").set("key", keyOrValueToJson(get.key()));
         } else if (request instanceof Request.Put put) {
             return MaelstromMessage.newBody("write")
-                    .<ObjectNode>set("key", keyOrValueToJson(put.key()))
+                    .set("key", keyOrValueToJson(put.key()))
                     .set("value", keyOrValueToJson(put.value()));
         } else if (request instanceof Request.CasValue cas) {
             return MaelstromMessage.newBody("cas")
-                    .<ObjectNode>set("key", keyOrValueToJson(cas.key()))
-                    .<ObjectNode>set("from", keyOrValueToJson(cas.expected()))
+                    .set("key", keyOrValueToJson(cas.key()))
+                    .set("from", keyOrValueToJson(cas.expected()))
                     .set("to", keyOrValueToJson(cas.value()));
         } else if (request instanceof Request.Send send) {
             try {
@@ -70,7 +70,7 @@ final class LinKvCodec {
         }
         return ExternalProgramDriver.JSON_INTEGER.matcher(text).matches()
                 ? JsonNodeFactory.instance.numberNode(Long.parseLong(text))
-                : JsonNodeFactory.instance.textNode(text);
+                : JsonNodeFactory.instance.stringNode(text);
     }
 
     /**
@@ -94,7 +94,7 @@ final class LinKvCodec {
         }
         return value.isNull()
                 ? ProgramResponseFactory.NOT_FOUND
-                : valueResponse(value.isTextual() ? value.asText() : value.toString());
+                : valueResponse(value.isString() ? value.stringValue() : value.toString());
     }
 
     private static Response valueResponse(String text) {
@@ -108,7 +108,7 @@ final class LinKvCodec {
         } else if (request instanceof Request.CasValue && (code == NO_SUCH_KEY || code == PRECONDITION_FAILED)) {
             return ProgramResponseFactory.keyUnchangedResponse(code == PRECONDITION_FAILED);
         }
-        String errorText = body.path("text").asText();
+        String errorText = body.path("text").asString("");
         String text = (code < 0 ? "an error without a code" : "error " + code)
                 + (errorText.isEmpty() ? "" : ", " + errorText);
         Code responseCode = switch (code) {

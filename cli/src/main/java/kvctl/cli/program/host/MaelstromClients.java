@@ -1,7 +1,5 @@
 package kvctl.cli.program.host;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -9,6 +7,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Tracks the requests of the virtual Maelstrom clients {@code c1}, {@code c2}, ... that external programs see. As in
@@ -58,7 +58,7 @@ final class MaelstromClients {
         if (!body.path("in_reply_to").isIntegralNumber()) {
             return "without \"in_reply_to\", which must repeat the \"msg_id\" of the request";
         }
-        long id = body.get("in_reply_to").asLong();
+        long id = body.get("in_reply_to").asLong(0);
         InFlightRequest request = inFlight.get(id);
         Integer client = request == null ? finished.get(id) : Integer.valueOf(request.client);
         if (client == null || !reply.dest().equals("c" + client)) {

@@ -1,7 +1,5 @@
 package kvctl.cli.program.host;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -21,6 +19,8 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.text.Durations;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Drives external programs that use the Maelstrom protocol on standard input and output. The driver parses every line
@@ -358,7 +358,7 @@ final class MaelstromDriver implements ExternalProgramDriver {
             return;
         }
         ProcessState state = running.get(programNode);
-        String type = body.path("type").asText();
+        String type = body.path("type").asString("");
         long id = log.nextSequenceNumber();
         deliverBypassingFaults(
                 state,

@@ -2,17 +2,16 @@ package kvctl.cli.program.host;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.core.io.JsonStringEncoder;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.io.JsonStringEncoder;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A message in the Maelstrom protocol.
@@ -23,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  */
 record MaelstromMessage(String src, String dest, String type, String body) {
     private static final JsonFactory JSON_FACTORY = new JsonFactory();
-    private static final JsonMapper JSON_MAPPER = new JsonMapper();
+    private static final JsonMapper JSON_MAPPER =
+            JsonMapper.builderWithJackson2Defaults().build();
 
     /** Thrown when text is not a valid Maelstrom message. The exception message gives a short reason. */
     static final class MalformedMessageException extends Exception {
@@ -35,7 +35,7 @@ record MaelstromMessage(String src, String dest, String type, String body) {
     }
 
     static MaelstromMessage of(String src, String dest, ObjectNode body) {
-        return new MaelstromMessage(src, dest, body.path("type").asText(), body.toString());
+        return new MaelstromMessage(src, dest, body.path("type").asString(""), body.toString());
     }
 
     static ObjectNode newBody(String type) {
@@ -48,7 +48,7 @@ record MaelstromMessage(String src, String dest, String type, String body) {
      * @param defaultSrc the node that wrote the line, which is the source unless the line specifies one
      */
     static MaelstromMessage parse(String line, String defaultSrc) throws MalformedMessageException {
-        try (JsonParser in = JSON_FACTORY.createParser(line)) {
+        try (JsonParser in = JSON_FACTORY.createParser(ObjectReadContext.empty(), line)) {
             if (in.nextToken() != JsonToken.START_OBJECT) {
                 throw new MalformedMessageException("it is not a JSON object", null);
             }
@@ -57,7 +57,7 @@ record MaelstromMessage(String src, String dest, String type, String body) {
                 throw new MalformedMessageException("there is more text on the same line", null);
             }
             return message;
-        } catch (IOException e) {
+        } catch (JacksonException e) {
             boolean isTruncated = line.strip().startsWith("{") && !line.strip().endsWith("}");
             throw new MalformedMessageException(
                     isTruncated ? "the JSON object does not end on the same line" : "it is not valid JSON", e);
@@ -65,20 +65,20 @@ record MaelstromMessage(String src, String dest, String type, String body) {
     }
 
     private static MaelstromMessage parseFields(JsonParser in, String line, String defaultSrc)
-            throws IOException, MalformedMessageException {
+            throws MalformedMessageException {
         String src = defaultSrc;
         String dest = null;
         String type = "";
         String body = null;
-        for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
+        for (String name = in.nextName(); name != null; name = in.nextName()) {
             JsonToken token = in.nextToken();
             if (name.equals("body") && token == JsonToken.START_OBJECT) {
                 int from = (int) in.currentTokenLocation().getCharOffset();
                 type = readBodyType(in);
                 body = line.substring(from, (int) in.currentTokenLocation().getCharOffset() + 1);
             } else if (token == JsonToken.VALUE_STRING) {
-                src = name.equals("src") ? in.getText() : src;
-                dest = name.equals("dest") ? in.getText() : dest;
+                src = name.equals("src") ? in.getString() : src;
+                dest = name.equals("dest") ? in.getString() : dest;
             }
             in.skipChildren();
         }
@@ -93,10 +93,10 @@ record MaelstromMessage(String src, String dest, String type, String body) {
     /**
      * Consumes the rest of the message body and returns its {@code type} field, or an empty string if there is none.
      */
-    private static String readBodyType(JsonParser in) throws IOException {
+    private static String readBodyType(JsonParser in) {
         String type = "";
-        for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
-            type = in.nextToken() == JsonToken.VALUE_STRING && name.equals("type") ? in.getText() : type;
+        for (String name = in.nextName(); name != null; name = in.nextName()) {
+            type = in.nextToken() == JsonToken.VALUE_STRING && name.equals("type") ? in.getString() : type;
             in.skipChildren();
         }
         return type;
@@ -106,21 +106,17 @@ record MaelstromMessage(String src, String dest, String type, String body) {
     static ObjectNode parseUserBody(String body) throws MalformedMessageException {
         try (JsonParser in = JSON_MAPPER.createParser(body)) {
             JsonNode tree = in.readValueAsTree();
-            if (tree instanceof ObjectNode object && object.path("type").isTextual() && in.nextToken() == null) {
+            if (tree instanceof ObjectNode object && object.path("type").isString() && in.nextToken() == null) {
                 return object;
             }
             throw new MalformedMessageException("it is not a single JSON object with a \"type\"", null);
-        } catch (IOException e) {
+        } catch (JacksonException e) {
             throw new MalformedMessageException("it is not valid JSON", e);
         }
     }
 
     JsonNode bodyAsJson() {
-        try {
-            return JSON_MAPPER.readTree(body);
-        } catch (JsonProcessingException e) {
-            throw new UncheckedIOException("a previously parsed body must be valid JSON", e);
-        }
+        return JSON_MAPPER.readTree(body);
     }
 
     /** Encodes this message as the newline-terminated JSON line that a program receives. */

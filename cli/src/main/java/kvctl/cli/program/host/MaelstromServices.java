@@ -1,10 +1,10 @@
 package kvctl.cli.program.host;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Maelstrom's built-in services, which external programs call as if they were nodes. {@code seq-kv} and
@@ -22,7 +22,7 @@ final class MaelstromServices {
 
     /** Handles a request to a Maelstrom service and returns the body of the reply. */
     ObjectNode handleRequest(String service, String caller, JsonNode request) {
-        String type = request.path("type").asText();
+        String type = request.path("type").asString("");
         ObjectNode reply = service.equals(TIMESTAMP_SERVICE)
                 ? handleTimestampRequest(type)
                 : handleKeyValueRequest(service, caller, type, request);
@@ -54,7 +54,7 @@ final class MaelstromServices {
                 ? store.readPossiblyStale(caller, key)
                 : store.readLatest(caller, key);
         boolean mayCreateKey =
-                type.equals("write") || request.path("create_if_not_exists").asBoolean();
+                type.equals("write") || request.path("create_if_not_exists").asBoolean(false);
         if (current == null && (!mayCreateKey || type.equals("read"))) {
             return errorBody(LinKvCodec.NO_SUCH_KEY, "there is no such key");
         } else if (type.equals("read")) {

@@ -1,13 +1,13 @@
 package kvctl.cli.program.host;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import kvctl.cluster.process.ProgramText;
 import kvctl.protocol.Role;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The Raft state that an external program reports by sending a message of type {@code state} to {@code kvctl}.
@@ -45,7 +45,8 @@ record ReportedRaftState(
      * @throws MaelstromMessage.MalformedMessageException if a field is invalid
      */
     static ReportedRaftState parse(JsonNode body) throws MaelstromMessage.MalformedMessageException {
-        Role role = Role.of(body.path("role").asText().toLowerCase(Locale.ROOT).replace('_', '-'));
+        Role role =
+                Role.of(body.path("role").asString("").toLowerCase(Locale.ROOT).replace('_', '-'));
         if (!List.of(Role.LEADER, Role.FOLLOWER, Role.CANDIDATE, Role.PRE_CANDIDATE)
                 .contains(role)) {
             throw new MaelstromMessage.MalformedMessageException(
@@ -58,7 +59,7 @@ record ReportedRaftState(
                 parseOptionalInteger(body, "commit", -1),
                 parseOptionalInteger(body, "first", 1),
                 body.hasNonNull("log") ? parseLog(body.get("log")) : null,
-                vote.isMissingNode() ? null : vote.isNull() ? "" : vote.asText());
+                vote.isMissingNode() ? null : vote.isNull() ? "" : vote.asString(""));
     }
 
     /**
@@ -86,7 +87,7 @@ record ReportedRaftState(
                 break;
             }
             JsonNode content = entry instanceof ObjectNode fields ? fields.without("term") : entry.path(1);
-            log.add(LogEntry.of(term.asInt(), content.isValueNode() ? content.asText("") : toCanonicalJson(content)));
+            log.add(LogEntry.of(term.asInt(), content.isValueNode() ? content.asString("") : toCanonicalJson(content)));
         }
         if (!entries.isArray() || log.size() < entries.size()) {
             throw new MaelstromMessage.MalformedMessageException(
@@ -105,7 +106,7 @@ record ReportedRaftState(
             json.forEach(each -> parts.add(toCanonicalJson(each)));
             return "[" + String.join(",", parts) + "]";
         }
-        json.fieldNames().forEachRemaining(name -> parts.add(name + ":" + toCanonicalJson(json.get(name))));
+        json.propertyNames().forEach(name -> parts.add(name + ":" + toCanonicalJson(json.get(name))));
         parts.sort(null);
         return "{" + String.join(",", parts) + "}";
     }

@@ -1,11 +1,11 @@
 package kvctl.cli.program.host;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The data of one key-value service of {@link MaelstromServices}. Besides linearizable reads, it offers sequentially

@@ -2,12 +2,12 @@ package kvctl.cli.program.tcp;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import java.util.HexFormat;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.program.host.ExternalProgramDriver;
 import kvctl.node.topology.HttpPaths;
+import tools.jackson.core.io.JsonStringEncoder;
 
 /** Substitutes a key and a value into the templates of an HTTP request, escaped as each kind of template requires. */
 final class HttpRequestEncoder {

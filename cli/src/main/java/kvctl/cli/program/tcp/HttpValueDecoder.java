@@ -1,8 +1,5 @@
 package kvctl.cli.program.tcp;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import java.io.IOException;
 import java.util.Arrays;
 import java.util.regex.Matcher;
 import kvctl.cli.program.host.ExternalProgramDriver.ProgramResponseFactory;
@@ -12,13 +9,17 @@ import kvctl.node.topology.HttpPaths;
 import kvctl.protocol.Response;
 import kvctl.text.Bytes;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Extracts the value from the body of a successful response to a get, as the {@link HttpFormat} specifies. */
 public record HttpValueDecoder(HttpFormat format) {
     /** The start of the refusal of a get whose response has no value at the JSON path. */
     public static final String NO_VALUE_AT_PATH = "The program's response has no value at ";
 
-    private static final JsonMapper JSON_MAPPER = new JsonMapper();
+    private static final JsonMapper JSON_MAPPER =
+            JsonMapper.builderWithJackson2Defaults().build();
     private static final int MAX_QUOTED_CHARS = 200;
 
     /**
@@ -50,7 +51,7 @@ public record HttpValueDecoder(HttpFormat format) {
         JsonNode node;
         try {
             node = JSON_MAPPER.readTree(body);
-        } catch (IOException e) {
+        } catch (JacksonException e) {
             return null;
         }
         Matcher step = HttpFormat.JSON_PATH_STEP.matcher(path);
@@ -61,7 +62,7 @@ public record HttpValueDecoder(HttpFormat format) {
         }
         return node.isMissingNode() || node.isNull()
                 ? null
-                : Bytes.fromText(node.isTextual() ? node.asText() : node.toString());
+                : Bytes.fromText(node.isString() ? node.stringValue() : node.toString());
     }
 
     private static byte[] trimNewline(byte[] value) {

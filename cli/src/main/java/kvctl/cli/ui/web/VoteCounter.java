@@ -1,10 +1,5 @@
 package kvctl.cli.ui.web;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
@@ -13,6 +8,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.text.ExitCode;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.json.JsonFactory;
 
 /**
  * Counts the spectators' votes on the current question of a lesson. A vote carries a random token that the browser
@@ -108,9 +107,9 @@ final class VoteCounter {
         int id = 0;
         int choiceCount = 0;
         int answer = 0;
-        try (JsonParser parser = JSON_FACTORY.createParser(slide)) {
+        try (JsonParser parser = JSON_FACTORY.createParser(ObjectReadContext.empty(), slide)) {
             parser.nextToken();
-            for (String field = parser.nextFieldName(); field != null; field = parser.nextFieldName()) {
+            for (String field = parser.nextName(); field != null; field = parser.nextName()) {
                 parser.nextToken();
                 switch (field) {
                     case "questionId" -> id = parser.getIntValue();
@@ -123,8 +122,6 @@ final class VoteCounter {
                     default -> parser.skipChildren();
                 }
             }
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
         return new Question(id, choiceCount, answer != 0);
     }

@@ -1,9 +1,5 @@
 package kvctl.cli.verify.bench;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.core.json.JsonReadFeature;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -13,6 +9,12 @@ import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.core.json.JsonReadFeature;
 
 /**
  * A benchmark result that was saved to a file with {@code bench -o json}, by this or any other release.
@@ -40,21 +42,21 @@ record SavedBenchResult(String file, Map<String, @Nullable Object> fields) {
         Map<String, Object> fields = new LinkedHashMap<>();
         boolean isComplete = false;
         boolean atEndOfFile = false;
-        try (JsonParser json = JSON.createParser(text)) {
+        try (JsonParser json = JSON.createParser(ObjectReadContext.empty(), text)) {
             if (json.nextToken() == JsonToken.START_OBJECT) {
-                while (json.nextToken() == JsonToken.FIELD_NAME) {
+                while (json.nextToken() == JsonToken.PROPERTY_NAME) {
                     String name = json.currentName();
                     switch (json.nextToken()) {
                         case START_OBJECT, START_ARRAY -> json.skipChildren();
                         case VALUE_NUMBER_INT -> fields.put(name, json.getLongValue());
                         case VALUE_NULL -> fields.put(name, null);
-                        default -> fields.put(name, json.getText());
+                        default -> fields.put(name, json.getString());
                     }
                 }
                 isComplete = true;
                 atEndOfFile = json.nextToken() == null;
             }
-        } catch (IOException e) {
+        } catch (JacksonException e) {
             // Ignore the parse error: the checks below use the fields parsed so far to report what kind of file this
             // is.
         }

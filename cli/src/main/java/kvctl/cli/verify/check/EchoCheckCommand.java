@@ -1,9 +1,5 @@
 package kvctl.cli.verify.check;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
-import java.io.IOException;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.JsonWriter;
@@ -16,6 +12,10 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.json.JsonFactory;
 
 /**
  * Implements {@code kvctl check echo}, which tests that every node of an external program replies correctly to
@@ -36,7 +36,7 @@ public final class EchoCheckCommand implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() {
         ShardMap map = shell.connection().fetchShardMap();
         if (!map.isOfPrograms()) {
             throw UserException.usage(
@@ -64,7 +64,7 @@ public final class EchoCheckCommand implements Callable<Integer> {
      *
      * @return a description of the incorrect reply, or null if the reply is correct
      */
-    private @Nullable String verifyEcho(ShardMap.Node node, String text) throws IOException {
+    private @Nullable String verifyEcho(ShardMap.Node node, String text) {
         String body = new JsonWriter()
                 .beginContainer('{')
                 .writeField("type", "echo")
@@ -81,12 +81,12 @@ public final class EchoCheckCommand implements Callable<Integer> {
     /**
      * Returns the value of a top-level string field of a JSON object, or null if the field is missing or not a string.
      */
-    private static @Nullable String readStringField(String json, String fieldName) throws IOException {
-        try (JsonParser in = new JsonFactory().createParser(json)) {
+    private static @Nullable String readStringField(String json, String fieldName) {
+        try (JsonParser in = new JsonFactory().createParser(ObjectReadContext.empty(), json)) {
             in.nextToken();
-            for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
+            for (String name = in.nextName(); name != null; name = in.nextName()) {
                 if (in.nextToken() == JsonToken.VALUE_STRING && name.equals(fieldName)) {
-                    return in.getText();
+                    return in.getString();
                 }
                 in.skipChildren();
             }

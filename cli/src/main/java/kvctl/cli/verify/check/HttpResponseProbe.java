@@ -1,9 +1,5 @@
 package kvctl.cli.verify.check;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonStreamContext;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -29,6 +25,11 @@ import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.TokenStreamContext;
+import tools.jackson.core.json.JsonFactory;
 
 /**
  * Verifies before a check that kvctl interprets the responses of an external HTTP program correctly. It writes a key,
@@ -215,27 +216,27 @@ final class HttpResponseProbe {
         if (response.equals(value + "\n") || response.equals(value + "\r\n")) {
             return format.trimsNewline() ? null : "trim_newline: true";
         }
-        try (JsonParser in = new JsonFactory().createParser(response)) {
+        try (JsonParser in = new JsonFactory().createParser(ObjectReadContext.empty(), response)) {
             while (in.nextToken() != null) {
-                if (in.currentToken().isScalarValue() && in.getText().equals(value)) {
+                if (in.currentToken().isScalarValue() && in.getString().equals(value)) {
                     String path = Objects.requireNonNullElse(format.valuePath(), "$")
-                            + formatJsonPath(in.getParsingContext()).replace(key, HttpPaths.KEY);
+                            + formatJsonPath(in.streamReadContext()).replace(key, HttpPaths.KEY);
                     return path.equals(format.valuePath())
                             ? null
                             : "value_path: " + (path.matches("[$.\\w]+") ? path : quoteForYaml(path));
                 }
             }
             return null;
-        } catch (IOException e) {
+        } catch (JacksonException e) {
             return null;
         }
     }
 
-    private static String formatJsonPath(JsonStreamContext at) {
+    private static String formatJsonPath(TokenStreamContext at) {
         return at.inRoot()
                 ? ""
                 : formatJsonPath(at.getParent())
-                        + (at.inArray() ? "[" + at.getCurrentIndex() + "]" : "." + at.getCurrentName());
+                        + (at.inArray() ? "[" + at.getCurrentIndex() + "]" : "." + at.currentName());
     }
 
     /** Returns the topology line with which {@code response} is read as a missing key, or null if there is none. */

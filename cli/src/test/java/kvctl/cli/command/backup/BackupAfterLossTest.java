@@ -2,8 +2,6 @@ package kvctl.cli.command.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -22,6 +20,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** Tests what a backup saves after groups are lost. The controller and g1 are on n1 to n3, and g2 is on n4 to n6. */
 final class BackupAfterLossTest {
@@ -208,7 +208,8 @@ final class BackupAfterLossTest {
                 new ObjectMapper().readTree(kvctl.run(check).assertSuccess().out());
 
         assertThat(row.get("keys").asInt()).isEqualTo(keysOfGroup(1).size());
-        assertThat(row.get("cluster").asText()).isEqualTo(kvctl.cluster().map().clusterId());
+        assertThat(row.get("cluster").asString())
+                .isEqualTo(kvctl.cluster().map().clusterId());
         assertThat(row.get("incomplete").toString()).isEqualTo("[\"0-5\"]");
         assertThat(row.get("missing").toString()).isEqualTo("[\"6-11\"]");
         byte[] bytes = Files.readAllBytes(file);

@@ -3,9 +3,6 @@ package kvctl.cli.command.deploy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
 import io.kubernetes.client.openapi.models.V1PodDisruptionBudget;
 import io.kubernetes.client.openapi.models.V1Service;
 import io.kubernetes.client.openapi.models.V1StatefulSet;
@@ -21,6 +18,9 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.BuildInfo;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.dataformat.yaml.YAMLFactory;
 
 /** Tests the exported deployment files, and validates them with each platform's own tools where those are installed. */
 class DeploymentBundleTest {
@@ -91,7 +91,7 @@ class DeploymentBundleTest {
     void differentClusterNamesGetDistinctComposeProjects() throws IOException {
         List<String> names = new ArrayList<>();
         for (String cluster : List.of("a-b", "a.b", "a_b", "A-b", "a-b-", "7")) {
-            names.add(parseComposeFile(cluster).path("name").textValue());
+            names.add(parseComposeFile(cluster).path("name").stringValue());
         }
         assertThat(names)
                 .startsWith("a-b")
@@ -101,7 +101,7 @@ class DeploymentBundleTest {
 
     private static JsonNode parsePodSpec(String manifests) throws IOException {
         return YAML.readerFor(JsonNode.class).<JsonNode>readValues(manifests).readAll().stream()
-                .filter(each -> each.path("kind").asText().equals("StatefulSet"))
+                .filter(each -> each.path("kind").asString().equals("StatefulSet"))
                 .findFirst()
                 .orElseThrow()
                 .at("/spec/template/spec");
@@ -112,12 +112,12 @@ class DeploymentBundleTest {
         JsonNode pod = parsePodSpec(
                 KubernetesExporter.export(exampleTopology(), "shop").files().get("kvctl.yaml"));
         assertThat(pod.at("/containers/0/volumeMounts"))
-                .filteredOn(mount -> mount.path("name").asText().equals("secrets"))
-                .extracting(mount -> mount.path("subPathExpr").asText())
+                .filteredOn(mount -> mount.path("name").asString().equals("secrets"))
+                .extracting(mount -> mount.path("subPathExpr").asString())
                 .containsExactly("$(KVCTL_NODE)");
         assertThat(pod.path("volumes").findValue("items"))
-                .filteredOn(item -> item.path("path").asText().startsWith("demo-1/"))
-                .extracting(item -> item.path("key").asText())
+                .filteredOn(item -> item.path("path").asString().startsWith("demo-1/"))
+                .extracting(item -> item.path("key").asString())
                 .containsExactly("ca.pem", "demo-1.pem", "demo-1-key.pem", "admin.token", "data.token", "read.token");
     }
 
@@ -142,7 +142,7 @@ class DeploymentBundleTest {
                         .get("kvctl.yaml"))
                 .readAll()) {
             String json = each.toString();
-            String kind = each.path("kind").asText();
+            String kind = each.path("kind").asString();
             kinds.add(kind);
             switch (kind) {
                 case "Service" -> V1Service.fromJson(json);
@@ -187,11 +187,11 @@ class DeploymentBundleTest {
         String manifests = runToolOrSkip("kubectl", "kustomize", ".");
         assertThat(manifests).contains("kind: ConfigMap", "kind: Secret", "secretName: demo-secrets-");
         JsonNode pod = parsePodSpec(manifests);
-        assertThat(pod.path("volumes").findValuesAsText("key"))
+        assertThat(pod.path("volumes").findValuesAsString("key"))
                 .isNotEmpty()
                 .allMatch(key -> manifests.contains("\n  " + key + ": "));
-        assertThat(pod.at("/containers/0/image").asText()).isEqualTo("kvctl:" + BuildInfo.CURRENT.version());
-        assertThat(pod.at("/containers/0/imagePullPolicy").asText()).isEqualTo("IfNotPresent");
+        assertThat(pod.at("/containers/0/image").asString()).isEqualTo("kvctl:" + BuildInfo.CURRENT.version());
+        assertThat(pod.at("/containers/0/imagePullPolicy").asString()).isEqualTo("IfNotPresent");
     }
 
     @Test

@@ -396,8 +396,10 @@ final class BrokenCluster implements AutoCloseable {
         ingredients.add(situation);
         if (line.matches("(kill|stop|pause) .*")) {
             // A piped command reports the effect only if a group has lost its majority.
-            SimulatedShell.CommandResult result = run(line + (random.nextBoolean() ? " -o json" : ""));
-            prediction = hasBrokenLinks || !doomed.isEmpty() ? null : result.out() + result.err();
+            boolean isJson = random.nextBoolean();
+            SimulatedShell.CommandResult result = run(line + (isJson ? " -o json" : ""));
+            String output = isJson ? result.out() : result.out() + result.err();
+            prediction = hasBrokenLinks || !doomed.isEmpty() ? null : output;
         } else {
             run(line);
             predict();

@@ -2,9 +2,6 @@ package kvctl.cli.core.diagnosis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -17,13 +14,16 @@ import kvctl.cli.core.monitor.SnapshotJsonEncoder;
 import kvctl.cli.ui.top.TopRenderer;
 import kvctl.cli.ui.top.WriteRateTracker;
 import kvctl.node.health.GroupDiagnosis;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Checks the screen of {@code top} and the web UI's JSON, and that they agree with {@code status}. */
 final class LiveViews {
     private LiveViews() {}
 
     /** Returns the text of both views. */
-    static String check(BrokenCluster cluster, Diagnosis expected) throws JsonProcessingException {
+    static String check(BrokenCluster cluster, Diagnosis expected) throws JacksonException {
         Map<String, NodeState> processes = new HashMap<>();
         if (cluster.observer.equals(cluster.kvctl)) {
             cluster.nodes().stream()
@@ -63,18 +63,18 @@ final class LiveViews {
     }
 
     private static void checkWebUi(JsonNode json, Diagnosis expected) {
-        assertThat(json.get("nodes").findValuesAsText("condition"))
+        assertThat(json.get("nodes").findValuesAsString("condition"))
                 .isEqualTo(expected.nodes().stream()
                         .map(node -> node.condition().word())
                         .toList());
-        assertThat(json.get("groups").findValuesAsText("state"))
+        assertThat(json.get("groups").findValuesAsString("state"))
                 .isEqualTo(expected.groups().stream()
                         .map(group -> group.state().word())
                         .toList());
         assertThat(json.get("sides").findValues("nodes").toString().replace(" ", ""))
                 .isEqualTo(expected.sides().toString().replace(" ", ""));
         List<String> sentences = new ArrayList<>();
-        json.get("sentences").forEach(sentence -> sentences.add(sentence.asText()));
+        json.get("sentences").forEach(sentence -> sentences.add(sentence.asString()));
         assertThat(sentences).isEqualTo(new DiagnosisText(expected, "").problemSummary());
     }
 }

@@ -2,7 +2,6 @@ package kvctl.cli.core.diagnosis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;
@@ -10,6 +9,7 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
 /** Compares the sentences and fields that promise something with what puts and gets do. It knows no diagnosis. */
 final class Promises {
@@ -77,7 +77,7 @@ final class Promises {
 
     /** Checks the column {@code without_quorum} of a command that has ended or paused one node. */
     void checkLostMajorities(JsonNode row) {
-        int nodeId = map.nodeId(row.get("node").asText());
+        int nodeId = map.nodeId(row.get("node").asString());
         for (ShardMap.Group group : map.dataGroups()) {
             boolean isListed = row.get("without_quorum").toString().contains('"' + group.name() + '"');
             boolean isDecided =
@@ -106,7 +106,7 @@ final class Promises {
     void checkStatusJson(JsonNode status) {
         for (JsonNode group : status.get("groups")) {
             int groupId = group.get("group_id").asInt();
-            String state = group.get("state").asText();
+            String state = group.get("state").asString();
             if (!state.equals("unknown") && !state.equals("electing a leader")) {
                 checkCanLose("the JSON", groupId, group.get("can_lose").asInt());
                 assertThat(group.get("can_lose").asInt() >= 0).as("%s", group).isEqualTo(state.equals("available"));

@@ -2,9 +2,6 @@ package kvctl.cli.core.diagnosis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.cli.command.repl.Prompts;
@@ -14,6 +11,9 @@ import kvctl.node.health.GroupDiagnosis.State;
 import kvctl.node.health.NodeCondition;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** Checks that {@code status}, {@code locate}, the prompt and {@code doctor} all show the same diagnosis. */
 final class TerminalViews {
@@ -59,11 +59,11 @@ final class TerminalViews {
     }
 
     private static void checkStatusJson(JsonNode status, Diagnosis diagnosis) {
-        assertThat(status.get("nodes").findValuesAsText("condition"))
+        assertThat(status.get("nodes").findValuesAsString("condition"))
                 .isEqualTo(diagnosis.nodes().stream()
                         .map(node -> node.condition().word())
                         .toList());
-        assertThat(status.get("groups").findValuesAsText("state"))
+        assertThat(status.get("groups").findValuesAsString("state"))
                 .isEqualTo(diagnosis.groups().stream()
                         .map(group -> group.state().word())
                         .toList());
@@ -98,8 +98,8 @@ final class TerminalViews {
     private static void checkDoctor(JsonNode rows, Diagnosis diagnosis, String availability) {
         assertThat(rows).as("the findings of doctor").isNotNull();
         List<String> findings = new ArrayList<>();
-        rows.forEach(row -> findings.add(row.get("level").asText() + " "
-                + row.get("check").asText() + " " + row.get("finding").asText()));
+        rows.forEach(row -> findings.add(row.get("level").asString() + " "
+                + row.get("check").asString() + " " + row.get("finding").asString()));
         for (NodeDiagnosis node : diagnosis.nodes()) {
             String subject = "\\w+ (nodes|links|disk) " + node.name();
             String state = switch (node.condition()) {
@@ -127,7 +127,7 @@ final class TerminalViews {
     private static JsonNode parse(String json) {
         try {
             return new ObjectMapper().readTree(json);
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             throw new AssertionError(json, e);
         }
     }

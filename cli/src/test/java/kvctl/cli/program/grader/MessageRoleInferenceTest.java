@@ -2,10 +2,6 @@ package kvctl.cli.program.grader;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -14,6 +10,8 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
 
 final class MessageRoleInferenceTest {
     private static final String PLAIN = "{'type': 'TYPE', 'last_term': LAST, 'term': TERM}";
@@ -30,11 +28,7 @@ final class MessageRoleInferenceTest {
                 .replace("LAST", Integer.toString(term - 1))
                 .replace("FLAG", Boolean.toString(type.endsWith("?")))
                 .replace("?", "");
-        try {
-            return new JsonMapper().readTree(json.replace('\'', '"'));
-        } catch (JsonProcessingException e) {
-            throw new UncheckedIOException(e);
-        }
+        return new JsonMapper().readTree(json.replace('\'', '"'));
     }
 
     /**
@@ -59,7 +53,8 @@ final class MessageRoleInferenceTest {
                 "{'type': 'raft', 'term': TERM, 'kind': 'TYPE'}",
                 "{'type': 'raft', 'message': {'index': LAST, 'type': 'TYPE', 'epoch': 'TERM'}}",
                 "{'type': 'raft', 'payload': {'TYPE': {'term': TERM}}}",
-                "{'type': 'raft', 'tuple': ['TYPE', LAST, TERM]}"
+                "{'type': 'raft', 'tuple': ['TYPE', LAST, TERM]}",
+                "{'type': ['TYPE'], 'in_reply_to': {}, 'pre': 'no', 'id': 1e400, 'term': TERM}"
             })
     void findsTheTypeAndTheTermWhereverTheyAre(String bodyTemplate) {
         template = bodyTemplate;

@@ -4,14 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Tests parsing and encoding of Maelstrom messages, including random and corrupt input. */
 final class MaelstromMessageTest {
@@ -90,7 +90,7 @@ final class MaelstromMessageTest {
         JsonNodeFactory nodes = JsonNodeFactory.instance;
         return switch (random.nextInt(depth == 0 ? 3 : 5)) {
             case 0 -> nodes.numberNode(random.nextInt());
-            case 1 -> nodes.textNode(randomString(random));
+            case 1 -> nodes.stringNode(randomString(random));
             case 2 -> nodes.nullNode();
             case 3 -> nodes.arrayNode().add(randomJson(random, depth - 1)).add(randomJson(random, depth - 1));
             default -> nodes.objectNode().set(randomString(random), randomJson(random, depth - 1));

@@ -2,8 +2,6 @@ package kvctl.cli.verify.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -15,6 +13,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Tests the requests that {@code kvctl bench} sends and the results that it reports, on a simulated cluster with
@@ -37,7 +37,7 @@ final class BenchTest {
     void reportsCountsLatenciesAndSettings() throws IOException {
         JsonNode json = runBench("--ops 500 --clients 8 --mix 40/60 --keys 50 --warmup 0");
 
-        assertThat(json.get("schema").asText()).isEqualTo("kvctl/bench/1");
+        assertThat(json.get("schema").asString()).isEqualTo("kvctl/bench/1");
         assertThat(json.get("ops").asLong()).isEqualTo(500);
         assertThat(json.get("reads").asLong() + json.get("writes").asLong()).isEqualTo(500);
         assertThat(json.get("reads").asLong()).isBetween(120L, 280L);
@@ -120,7 +120,7 @@ final class BenchTest {
     void ycsbWorkloadsReadOnlyExistingKeys(String workload, String mainOperation) throws IOException {
         JsonNode json = runBench("--ycsb " + workload + " --ops 200 --keys 100 --warmup 0 --prefix ycsb:");
 
-        assertThat(json.get("ycsb").asText()).isEqualTo(workload);
+        assertThat(json.get("ycsb").asString()).isEqualTo(workload);
         assertThat(json.get("ops").asLong()).isEqualTo(200);
         assertThat(json.get("not_found").asLong()).isZero();
         assertThat(json.get(mainOperation).asLong()).as("%s", json).isGreaterThan(60);

@@ -1,12 +1,13 @@
 package kvctl.node.topology;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.json.JsonFactory;
 
 /**
  * Describes how an external program that uses HTTP represents values and errors. By default, a body is the value
@@ -75,9 +76,9 @@ public record HttpFormat(
     }
 
     private static boolean isJson(String text) {
-        try (JsonParser in = new JsonFactory().createParser(text)) {
+        try (JsonParser in = new JsonFactory().createParser(ObjectReadContext.empty(), text)) {
             return in.nextToken() != null && in.skipChildren().nextToken() == null;
-        } catch (IOException e) {
+        } catch (JacksonException e) {
             return false;
         }
     }

@@ -1,9 +1,5 @@
 package kvctl.node.topology;
 
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
-import com.fasterxml.jackson.dataformat.yaml.YAMLGenerator;
-import java.io.IOException;
 import java.io.StringWriter;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -13,6 +9,10 @@ import kvctl.node.topology.Topology.Group;
 import kvctl.node.topology.Topology.Node;
 import kvctl.node.topology.Topology.Service;
 import kvctl.node.topology.Topology.Settings;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.dataformat.yaml.YAMLFactory;
+import tools.jackson.dataformat.yaml.YAMLWriteFeature;
 
 /**
  * Serializes a topology as YAML with all defaults written out. The first node's settings are written once as the common
@@ -20,9 +20,9 @@ import kvctl.node.topology.Topology.Settings;
  */
 final class TopologyWriter {
     private static final YAMLFactory YAML = YAMLFactory.builder()
-            .disable(YAMLGenerator.Feature.WRITE_DOC_START_MARKER)
-            .enable(YAMLGenerator.Feature.MINIMIZE_QUOTES)
-            .enable(YAMLGenerator.Feature.ALWAYS_QUOTE_NUMBERS_AS_STRINGS)
+            .disable(YAMLWriteFeature.WRITE_DOC_START_MARKER)
+            .enable(YAMLWriteFeature.MINIMIZE_QUOTES)
+            .enable(YAMLWriteFeature.ALWAYS_QUOTE_NUMBERS_AS_STRINGS)
             .build();
 
     private TopologyWriter() {}
@@ -30,11 +30,23 @@ final class TopologyWriter {
     static String write(Topology topology) {
         Map<String, Object> top =
                 topology.program() == null ? kvStoreTopologyToMap(topology) : externalProgramTopologyToMap(topology);
+        String yaml = serialize(top, YAML);
+        if (yaml.chars().noneMatch(c -> c == 0x85 || c == 0x2028 || c == 0x2029)) {
+            return yaml;
+        }
+        // Jackson writes YAML 1.2, but topologies are read as YAML 1.1, in which these characters are line breaks.
+        YAMLFactory quoting =
+                YAML.rebuild().disable(YAMLWriteFeature.MINIMIZE_QUOTES).build();
+        return serialize(top, quoting)
+                .replace("\u0085", "\\N")
+                .replace("\u2028", "\\L")
+                .replace("\u2029", "\\P");
+    }
+
+    private static String serialize(Map<String, Object> top, YAMLFactory factory) {
         StringWriter text = new StringWriter();
-        try (JsonGenerator out = YAML.createGenerator(text)) {
+        try (JsonGenerator out = factory.createGenerator(ObjectWriteContext.empty(), text)) {
             writeValue(out, top);
-        } catch (IOException e) {
-            throw new IllegalStateException("serializing a map of strings and numbers as YAML cannot fail", e);
         }
         return text.toString();
     }
@@ -116,11 +128,11 @@ final class TopologyWriter {
      * Writes nested maps, lists and scalars without an ObjectMapper, because loading one would take a third of the run
      * time of {@code cluster up}.
      */
-    private static void writeValue(JsonGenerator out, Object value) throws IOException {
+    private static void writeValue(JsonGenerator out, Object value) {
         if (value instanceof Map<?, ?> map) {
             out.writeStartObject();
             for (Map.Entry<?, ?> field : map.entrySet()) {
-                out.writeFieldName(field.getKey().toString());
+                out.writeName(field.getKey().toString());
                 writeValue(out, field.getValue());
             }
             out.writeEndObject();
@@ -130,8 +142,12 @@ final class TopologyWriter {
                 writeValue(out, item);
             }
             out.writeEndArray();
+        } else if (value instanceof Boolean flag) {
+            out.writeBoolean(flag);
+        } else if (value instanceof Number number) {
+            out.writeNumber(number.longValue());
         } else {
-            out.writeObject(value);
+            out.writeString((String) value);
         }
     }
 
