@@ -48,7 +48,7 @@ record BashLine(List<String> words, char openQuote) {
     }
 
     String lastWord() {
-        return words.get(words.size() - 1);
+        return words.getLast();
     }
 
     /** Quotes text that is appended to this line, so that bash reads it literally. */

@@ -65,7 +65,7 @@ final class CompletionRequestHandler {
     /** Returns the candidates for the last argument, except those with characters that a terminal cannot show. */
     private List<Candidate> findCandidates(List<String> args) {
         String[] before = args.subList(0, args.size() - 1).toArray(String[]::new);
-        String partial = args.get(args.size() - 1);
+        String partial = args.getLast();
         CommandLine tree = new CommandDispatcher(shell).treeForCompletion(before, partial);
         try (OnDemandCompletionSource source =
                 new OnDemandCompletionSource(shell.console().env(), parseGlobalOptions(tree, before))) {

@@ -123,7 +123,7 @@ public final class OfflineNode implements AutoCloseable {
                 () -> 0,
                 CoreLimits.MAX_SESSIONS_PER_SHARD);
         machines.put(groupId, machine);
-        long lastIndex = entries.isEmpty() ? 0 : entries.get(entries.size() - 1).index();
+        long lastIndex = entries.isEmpty() ? 0 : entries.getLast().index();
         while (machine.lastApplied() < lastIndex) {
             int unapplied = (int) (lastIndex - machine.lastApplied());
             storage.applyAtomically(() -> machine.apply(entries.subList(entries.size() - unapplied, entries.size())));

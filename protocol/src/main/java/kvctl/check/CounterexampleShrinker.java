@@ -77,7 +77,7 @@ final class CounterexampleShrinker {
         List<Operation> confirmedOrder = findOrderEndingInImpossibleOperation();
         List<Operation> order =
                 confirmedOrder == null ? original.operations() : restoreOriginalsKeepingUnknownOutcomes(confirmedOrder);
-        Operation impossible = order.get(order.size() - 1);
+        Operation impossible = order.getLast();
         List<Operation> shrunk = restoreOriginalOperations(window);
         List<Operation> context =
                 new CounterexampleContext(untilViolation, recordedOperations).findMissingOperations(shrunk, impossible);

@@ -159,7 +159,7 @@ final class LinearizationSearch {
                 if (choices.isEmpty()) {
                     return violationVerdict();
                 }
-                BacktrackFrame last = choices.remove(choices.size() - 1);
+                BacktrackFrame last = choices.removeLast();
                 cursor = last.event;
                 cursor.relink();
                 state = last.state;

@@ -164,7 +164,7 @@ final class TableHistoryReader {
 
     private HistoryEvent parseEvent(Row row) throws IOException {
         List<String> cells = TableTokenizer.split(row.text, separator);
-        if (separator == ' ' && FREE_TEXT_COLUMNS.contains(columns.get(columns.size() - 1))) {
+        if (separator == ' ' && FREE_TEXT_COLUMNS.contains(columns.getLast())) {
             cells = TableTokenizer.mergeExcessCellsIntoLast(columns.size(), row.text, cells);
         }
         if (!row.isPrintableAscii()) {

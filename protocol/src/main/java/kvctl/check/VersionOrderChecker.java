@@ -346,6 +346,6 @@ final class VersionOrderChecker {
 
     private Verdict violationVerdict(String reason, Operation... operations) {
         List<Operation> counterexample = List.of(operations);
-        return Verdict.violated(key, reason + ": " + counterexample.get(counterexample.size() - 1), counterexample);
+        return Verdict.violated(key, reason + ": " + counterexample.getLast(), counterexample);
     }
 }

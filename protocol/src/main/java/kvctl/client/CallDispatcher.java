@@ -732,7 +732,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         call.pendingAttempts.clear();
         if (call.activeIndex >= 0) {
             flow.release(call);
-            Call last = active.remove(active.size() - 1);
+            Call last = active.removeLast();
             if (last != call) {
                 active.set(call.activeIndex, last);
                 last.activeIndex = call.activeIndex;

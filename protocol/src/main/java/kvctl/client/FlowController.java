@@ -64,7 +64,7 @@ final class FlowController {
         if (call.largeBytes == 0 || call.state != Call.State.SENT || call.pendingAttempts.isEmpty()) {
             return null;
         }
-        Call.Attempt latest = call.pendingAttempts.get(call.pendingAttempts.size() - 1);
+        Call.Attempt latest = call.pendingAttempts.getLast();
         return latest.groupId == call.groupId ? latest.node : null;
     }
 }

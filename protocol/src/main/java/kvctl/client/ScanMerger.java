@@ -309,7 +309,7 @@ final class ScanMerger {
                     KvException.Code.INTERNAL,
                     "Node " + result.node() + " returned an empty page but reported more rows.");
         }
-        byte[] last = page.rows().get(page.rows().size() - 1).key();
+        byte[] last = page.rows().getLast().key();
         return Arrays.copyOf(last, last.length + 1);
     }
 

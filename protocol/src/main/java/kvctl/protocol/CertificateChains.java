@@ -122,6 +122,6 @@ public final class CertificateChains {
     }
 
     private static X509Certificate last(List<X509Certificate> chain) {
-        return chain.get(chain.size() - 1);
+        return chain.getLast();
     }
 }

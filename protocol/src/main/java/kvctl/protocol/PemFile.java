@@ -94,7 +94,7 @@ public final class PemFile {
     }
 
     public boolean endsWithCertificate() {
-        return !blocks.isEmpty() && blocks.get(blocks.size() - 1).hasCertificates();
+        return !blocks.isEmpty() && blocks.getLast().hasCertificates();
     }
 
     /**

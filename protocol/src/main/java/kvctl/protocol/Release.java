@@ -25,7 +25,7 @@ public record Release(String commit, int protocolVersion) {
 
     /** Returns the release before this build. */
     public static Release previous() {
-        return ALL.get(ALL.size() - 1);
+        return ALL.getLast();
     }
 
     /** Returns the oldest release that supports a protocol version, or null if no earlier release does. */

@@ -105,7 +105,7 @@ public final class Tls {
         for (X509Certificate each : chain) {
             chainExpiryMs = Math.min(chainExpiryMs, CertificateChains.expiryMs(each));
         }
-        X500Principal issuer = chain.get(chain.size() - 1).getIssuerX500Principal();
+        X500Principal issuer = chain.getLast().getIssuerX500Principal();
         long issuerExpiryMs = 0;
         long latestCaExpiryMs = 0;
         for (X509Certificate each : authorities) {

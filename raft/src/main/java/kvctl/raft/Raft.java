@@ -540,13 +540,13 @@ final class Raft {
     private void acknowledgeEntries(int to, long round) {
         long newestRound = round;
         if (!afterSave.isEmpty()) {
-            OutgoingMessage last = afterSave.get(afterSave.size() - 1);
+            OutgoingMessage last = afterSave.getLast();
             if (last.to() == to
                     && last.message() instanceof AppendEntriesReply reply
                     && reply.success()
                     && reply.term() == currentTerm) {
                 newestRound = Math.max(round, reply.round());
-                afterSave.remove(afterSave.size() - 1);
+                afterSave.removeLast();
             }
         }
         sendAppendEntriesReply(to, true, verifiedIndex, 0, 0, newestRound);

@@ -53,9 +53,7 @@ final class RaftLog {
     }
 
     long lastTerm() {
-        return entries.isEmpty()
-                ? start.term()
-                : entries.get(entries.size() - 1).term();
+        return entries.isEmpty() ? start.term() : entries.getLast().term();
     }
 
     long lastSavedIndex() {

@@ -313,7 +313,7 @@ public final class CertificateGenerator {
                 continue; // The attempt with the last certificate reports the problem.
             }
         }
-        return parseCaPrivateKey(key, authorities.get(authorities.size() - 1));
+        return parseCaPrivateKey(key, authorities.getLast());
     }
 
     /** Returns the signing CA, followed by its issuers in {@code ca.pem}. The CA's private key is not required. */
@@ -336,7 +336,7 @@ public final class CertificateGenerator {
             return null;
         }
         List<X509Certificate> certificates = file.certificates();
-        return parseCaPrivateKey(keys.get(keys.size() - 1), certificates.get(certificates.size() - 1));
+        return parseCaPrivateKey(keys.getLast(), certificates.getLast());
     }
 
     private KeyAndCertificate parseCaPrivateKey(PemFile.Block key, X509Certificate certificate) throws IOException {

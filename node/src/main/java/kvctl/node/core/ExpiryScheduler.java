@@ -181,7 +181,7 @@ final class ExpiryScheduler {
             return false;
         }
         stopped.subList(0, stopped.size() - 1).forEach(shardId -> proposeClockTickInRound(groupId, shardId));
-        proposeClockTick(groupId, stopped.get(stopped.size() - 1), 1, callback);
+        proposeClockTick(groupId, stopped.getLast(), 1, callback);
         return true;
     }
 

@@ -93,7 +93,7 @@ final class ReadHandler implements RequestCallback.Handler {
         } else if (!consistency.isLinearizableLeaderRead(pending)) {
             problem = "A merged scan needs linearizable reads.";
         } else {
-            problem = findScanProblem(shardIds.get(shardIds.size() - 1), scan.limit());
+            problem = findScanProblem(shardIds.getLast(), scan.limit());
         }
         if (problem == null) {
             startRead(pending, shardIds.get(0));

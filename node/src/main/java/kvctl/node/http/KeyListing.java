@@ -136,7 +136,7 @@ final class KeyListing {
         }
         if (mayHaveMore) {
             json.addSyntax(",\"next_cursor\":\""
-                    + ListRequest.cursorAfter(page.get(page.size() - 1).key()) + '"');
+                    + ListRequest.cursorAfter(page.getLast().key()) + '"');
         }
         if (json.retainedBytes() > MemoryBudget.MAX_SMALL_BYTES
                 && gateway.memory().isResponseBudgetExceeded()) {

@@ -107,7 +107,7 @@ final class StatusEventStream {
         }
         List<NodeSight.Event> events = diagnostics.events();
         if (!events.isEmpty()) {
-            lastEventNumber = events.get(events.size() - 1).number();
+            lastEventNumber = events.getLast().number();
         }
         sendEvent("sight", diagnostics);
     }

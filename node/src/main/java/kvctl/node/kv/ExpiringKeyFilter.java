@@ -57,7 +57,7 @@ final class ExpiringKeyFilter {
         if (keyCount <= capacity() && matches(hash)) {
             return;
         }
-        long[] layer = layers.get(layers.size() - 1);
+        long[] layer = layers.getLast();
         // A filter that has overflowed no longer grows, because its last layer would still match too many keys.
         if (keyCount++ == capacity()) {
             long words = Math.min((long) GROWTH_FACTOR * layer.length, maxBytes / Long.BYTES - totalWords);

@@ -267,7 +267,7 @@ final class MigrationApplier {
                     openCursor -> collectKeys(shard, openCursor.apply(resumeKey(shard, name)), maxBytes, found));
             if (found.size() > before) {
                 found.subList(before, found.size()).forEach(table::deleteExisting);
-                shard.local.lastDroppedKeys.put(name, found.get(found.size() - 1));
+                shard.local.lastDroppedKeys.put(name, found.getLast());
             }
         }
         return found.size() < MAX_DROP_ROWS && bytes < MAX_DROP_BYTES;

@@ -100,9 +100,7 @@ public final class WatchEventBuffer {
      */
     record RecentEventBatch(List<KeyEvent> events, long completeAfter) {
         long lastVersion() {
-            return events.isEmpty()
-                    ? completeAfter
-                    : events.get(events.size() - 1).version();
+            return events.isEmpty() ? completeAfter : events.getLast().version();
         }
     }
 

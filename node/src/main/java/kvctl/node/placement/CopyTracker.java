@@ -157,7 +157,7 @@ final class CopyTracker {
             }
         }
         copies.add(new Copy(leader, targetId));
-        return copies.get(copies.size() - 1);
+        return copies.getLast();
     }
 
     void recordUndo(int groupId) {

@@ -109,8 +109,7 @@ final class FlushCommand {
                     boolean isLast = !page.more();
                     byte[] next = isLast
                             ? EMPTY_KEY
-                            : ScanCommands.successorKey(
-                                    page.rows().get(page.rows().size() - 1).key());
+                            : ScanCommands.successorKey(page.rows().getLast().key());
                     hasSentDelete |= !page.rows().isEmpty();
                     return CompletableFuture.allOf(page.rows().stream()
                                     .map(row -> session.unknownWrites.trackIfOutcomeUnknown(

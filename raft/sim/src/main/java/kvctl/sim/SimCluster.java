@@ -246,7 +246,7 @@ public final class SimCluster {
 
         @Override
         public void onBatchApplied(int groupId, int nodeId, List<Entry> entries) {
-            long digest = entries.get(entries.size() - 1).index();
+            long digest = entries.getLast().index();
             simulation
                     .trace()
                     .addEvent(

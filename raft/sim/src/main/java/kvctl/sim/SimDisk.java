@@ -292,7 +292,7 @@ public final class SimDisk implements RaftStore {
     void completeSave() {
         Invariant.check(saveInFlight, "a save is in flight");
         saveInFlight = false;
-        List<DiskImage.GroupDiskWrite> last = commits.get(commits.size() - 1);
+        List<DiskImage.GroupDiskWrite> last = commits.getLast();
         while (durableCommits < commits.size()) {
             durable.applyDiskWrites(commits.get(durableCommits++));
         }

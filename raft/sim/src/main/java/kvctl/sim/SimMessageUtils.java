@@ -41,8 +41,7 @@ final class SimMessageUtils {
                     digest, m.leaderLastIndex(), m.round(), m.entries().size());
             return m.entries().isEmpty()
                     ? digest
-                    : Trace.mixIntoHash(
-                            digest, digest(m.entries().get(m.entries().size() - 1)));
+                    : Trace.mixIntoHash(digest, digest(m.entries().getLast()));
         }
         if (message instanceof Message.AppendEntriesReply m) {
             long digest = mixIntoDigest(
@@ -89,53 +88,41 @@ final class SimMessageUtils {
 
     /** Formats a message in the notation of the Raft paper, with log positions written as {@code index:term}. */
     static String format(Message message) {
-        if (message instanceof Message.AppendEntries m) {
-            return "AppendEntries t" + m.term() + " prev " + m.prevLogIndex() + ":" + m.prevLogTerm()
-                    + (m.entries().isEmpty() ? " heartbeat" : " + " + format(m.entries())) + " commit "
-                    + m.leaderCommit();
-        }
-        if (message instanceof Message.AppendEntriesReply m) {
-            return "AppendEntriesReply t" + m.term()
-                    + (m.success()
-                            ? " match " + m.matchIndex()
-                            : " refused, ends at " + m.matchIndex() + ", conflict " + m.conflictIndex() + ":"
-                                    + m.conflictTerm())
-                    + (m.countsInQuorum() ? "" : ", does not count");
-        }
-        if (message instanceof Message.InstallSnapshot m) {
-            return "InstallSnapshot t" + m.term() + " of " + m.lastIncludedIndex() + ":" + m.lastIncludedTerm()
-                    + " bytes " + m.offset() + ".." + (m.offset() + m.data().length) + (m.done() ? " end" : "");
-        }
-        if (message instanceof Message.InstallSnapshotReply m) {
-            return "InstallSnapshotReply t" + m.term() + " wants byte " + m.nextOffset();
-        }
-        if (message instanceof Message.PreVote m) {
-            return "PreVote for t" + m.term() + " log ends at " + m.lastLogIndex() + ":" + m.lastLogTerm();
-        }
-        if (message instanceof Message.RequestVote m) {
-            return "RequestVote t" + m.term() + " log ends at " + m.lastLogIndex() + ":" + m.lastLogTerm()
-                    + (m.transfer() ? " by transfer" : "");
-        }
-        if (message instanceof Message.PreVoteReply m) {
-            return "PreVoteReply t" + m.term() + (m.voteGranted() ? " yes" : " no");
-        }
-        if (message instanceof Message.RequestVoteReply m) {
-            return "RequestVoteReply t" + m.term() + (m.voteGranted() ? " granted" : " refused");
-        }
-        if (message instanceof Message.ReadIndex m) {
-            return "ReadIndex t" + m.term() + "?";
-        }
-        if (message instanceof Message.ReadIndexReply m) {
-            return "ReadIndexReply t" + m.term() + " is " + m.readIndex();
-        }
-        Message.TimeoutNow m = (Message.TimeoutNow) message;
-        return "TimeoutNow t" + m.term() + " log ends at " + m.lastLogIndex();
+        return switch (message) {
+            case Message.AppendEntries m ->
+                "AppendEntries t" + m.term() + " prev " + m.prevLogIndex() + ":" + m.prevLogTerm()
+                        + (m.entries().isEmpty() ? " heartbeat" : " + " + format(m.entries())) + " commit "
+                        + m.leaderCommit();
+            case Message.AppendEntriesReply m ->
+                "AppendEntriesReply t" + m.term()
+                        + (m.success()
+                                ? " match " + m.matchIndex()
+                                : " refused, ends at " + m.matchIndex() + ", conflict " + m.conflictIndex() + ":"
+                                        + m.conflictTerm())
+                        + (m.countsInQuorum() ? "" : ", does not count");
+            case Message.InstallSnapshot m ->
+                "InstallSnapshot t" + m.term() + " of " + m.lastIncludedIndex() + ":" + m.lastIncludedTerm() + " bytes "
+                        + m.offset() + ".." + (m.offset() + m.data().length) + (m.done() ? " end" : "");
+            case Message.InstallSnapshotReply m ->
+                "InstallSnapshotReply t" + m.term() + " wants byte " + m.nextOffset();
+            case Message.PreVote m ->
+                "PreVote for t" + m.term() + " log ends at " + m.lastLogIndex() + ":" + m.lastLogTerm();
+            case Message.RequestVote m ->
+                "RequestVote t" + m.term() + " log ends at " + m.lastLogIndex() + ":" + m.lastLogTerm()
+                        + (m.transfer() ? " by transfer" : "");
+            case Message.PreVoteReply m -> "PreVoteReply t" + m.term() + (m.voteGranted() ? " yes" : " no");
+            case Message.RequestVoteReply m ->
+                "RequestVoteReply t" + m.term() + (m.voteGranted() ? " granted" : " refused");
+            case Message.ReadIndex m -> "ReadIndex t" + m.term() + "?";
+            case Message.ReadIndexReply m -> "ReadIndexReply t" + m.term() + " is " + m.readIndex();
+            case Message.TimeoutNow m -> "TimeoutNow t" + m.term() + " log ends at " + m.lastLogIndex();
+        };
     }
 
     /** Formats a list of entries as the {@code index:term} of the first and, if there are several, the last one. */
     static String format(List<Entry> entries) {
         Entry first = entries.get(0);
-        Entry last = entries.get(entries.size() - 1);
+        Entry last = entries.getLast();
         return first.index() + ":" + first.term()
                 + (entries.size() == 1 ? "" : ".." + last.index() + ":" + last.term());
     }

@@ -169,7 +169,7 @@ final class RowMap {
     /** Removes all rows and returns their memory to the pool. The hash table keeps its size. */
     void clear() {
         while (chunks.size() > 1) {
-            byte[] chunk = chunks.remove(chunks.size() - 1);
+            byte[] chunk = chunks.removeLast();
             if (chunk.length == ChunkPool.CHUNK_BYTES) {
                 pool.release(chunk);
             }
@@ -195,7 +195,7 @@ final class RowMap {
 
     /** Returns the address of {@code bytes} unused bytes within one chunk. */
     private int allocate(int bytes) {
-        int remainingBytes = chunks.get(chunks.size() - 1).length - lastChunkUsedBytes;
+        int remainingBytes = chunks.getLast().length - lastChunkUsedBytes;
         if (bytes > remainingBytes) {
             chunks.add(bytes > ChunkPool.CHUNK_BYTES ? new byte[bytes] : pool.take());
             lastChunkUsedBytes = 0;

@@ -49,7 +49,7 @@ public final class FromFormat2Upgrader {
             if (isOld
                     && ChecksumTrailer.read(upgrader.xodusFilePath(address), address)
                             .isEmpty()) {
-                upgrader.addChecksumTrailer(address, address == addresses.get(addresses.size() - 1));
+                upgrader.addChecksumTrailer(address, address == addresses.getLast());
             }
         }
     }

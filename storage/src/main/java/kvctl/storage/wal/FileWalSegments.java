@@ -154,7 +154,7 @@ public final class FileWalSegments implements WalSegments {
     @Override
     public boolean deleteLastFile() {
         try {
-            files.remove(files.size() - 1).close();
+            files.removeLast().close();
             boolean isDeleted = PlatformFiles.tryDelete(segmentFilePath(files.size()));
             if (!isDeleted) {
                 openNextFile();

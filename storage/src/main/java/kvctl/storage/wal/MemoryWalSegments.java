@@ -139,7 +139,7 @@ public final class MemoryWalSegments implements WalSegments {
 
     @Override
     public boolean deleteLastFile() {
-        files.remove(files.size() - 1);
+        files.removeLast();
         writeHistory.removeIf(write -> write.file == files.size());
         return true;
     }

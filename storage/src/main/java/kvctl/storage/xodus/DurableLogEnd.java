@@ -35,7 +35,7 @@ final class DurableLogEnd {
             }
         }
         boolean isLastSynced = found != null && last == all.size() - 1;
-        unsyncedFile = all.isEmpty() || isLastSynced ? OptionalLong.empty() : OptionalLong.of(all.get(all.size() - 1));
+        unsyncedFile = all.isEmpty() || isLastSynced ? OptionalLong.empty() : OptionalLong.of(all.getLast());
         trailer = found;
         fileAddress = found == null ? 0 : all.get(last);
     }

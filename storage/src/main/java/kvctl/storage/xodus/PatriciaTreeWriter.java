@@ -160,7 +160,7 @@ final class PatriciaTreeWriter implements StorageEngine.TableWriter {
     // ---- the path
 
     private Branch last() {
-        return path.get(path.size() - 1);
+        return path.getLast();
     }
 
     /** Returns the label under which a key continues below a node on its path. */
@@ -251,7 +251,7 @@ final class PatriciaTreeWriter implements StorageEngine.TableWriter {
 
     /** Shortens the path by one node. A modified node without a value remains only if it has two or more children. */
     private void leaveLastNode() {
-        Branch branch = path.remove(path.size() - 1);
+        Branch branch = path.removeLast();
         if (branch.isStored()) {
             return;
         }

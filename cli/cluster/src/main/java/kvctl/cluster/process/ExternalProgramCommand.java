@@ -147,7 +147,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
         String errorLine = lines.stream()
                 .filter(ERROR_LINE.asPredicate())
                 .reduce((earlier, later) -> later)
-                .orElse(lines.isEmpty() ? null : lines.get(lines.size() - 1));
+                .orElse(lines.isEmpty() ? null : lines.getLast());
         return node + " " + outcome + (wasReady ? "" : " before it was ready")
                 + (errorLine == null
                         ? ", and wrote nothing to standard error."

@@ -62,38 +62,43 @@ public sealed interface BackupBlock {
     default byte[] toBytes(long blockIndex) {
         BytesWriter out = new BytesWriter();
         out.u64(0);
-        if (this instanceof FileHeader head) {
-            out.u8(1);
-            out.varint(FORMAT_VERSION);
-            out.string(head.cluster());
-            out.string(head.release() + FileHeader.LIFETIME_SEPARATOR + head.lifetimeId());
-            out.varint(head.createdMs());
-            out.varint(head.shards());
-        } else if (this instanceof ShardStart shard) {
-            out.u8(2);
-            out.varint(shard.id());
-            out.varint(shard.version());
-        } else if (this instanceof Rows rows) {
-            // If no key has a TTL, the older block type is used so that earlier releases can read the file.
-            boolean hasTtls = Response.Row.anyEnds(rows.rows());
-            out.u8(hasTtls ? 5 : 3);
-            for (Response.Row row : rows.rows()) {
-                out.bytes(row.key());
-                out.bytes(row.value());
-                out.varint(row.version());
-                if (hasTtls) {
-                    out.varint(row.ttlMs());
+        switch (this) {
+            case FileHeader head -> {
+                out.u8(1);
+                out.varint(FORMAT_VERSION);
+                out.string(head.cluster());
+                out.string(head.release() + FileHeader.LIFETIME_SEPARATOR + head.lifetimeId());
+                out.varint(head.createdMs());
+                out.varint(head.shards());
+            }
+            case ShardStart shard -> {
+                out.u8(2);
+                out.varint(shard.id());
+                out.varint(shard.version());
+            }
+            case Rows rows -> {
+                // If no key has a TTL, the older block type is used so that earlier releases can read the file.
+                boolean hasTtls = Response.Row.anyEnds(rows.rows());
+                out.u8(hasTtls ? 5 : 3);
+                for (Response.Row row : rows.rows()) {
+                    out.bytes(row.key());
+                    out.bytes(row.value());
+                    out.varint(row.version());
+                    if (hasTtls) {
+                        out.varint(row.ttlMs());
+                    }
                 }
             }
-        } else if (this instanceof MissingShard shard) {
-            out.u8(6);
-            out.varint(shard.id());
-        } else if (this instanceof IncompleteShard shard) {
-            out.u8(7);
-            out.varint(shard.id());
-            out.string(shard.source());
-        } else {
-            out.u8(4);
+            case MissingShard shard -> {
+                out.u8(6);
+                out.varint(shard.id());
+            }
+            case IncompleteShard shard -> {
+                out.u8(7);
+                out.varint(shard.id());
+                out.string(shard.source());
+            }
+            case EndMarker _ -> out.u8(4);
         }
         out.setU32(0, out.size() - HEADER_BYTES);
         out.setU32(4, computeChecksum(blockIndex, out.array(), HEADER_BYTES, out.size() - HEADER_BYTES));

@@ -199,7 +199,7 @@ public final class BackupSaver {
                 return keys;
             }
             long viewId = view.viewId();
-            byte[] last = rows.get(rows.size() - 1).key();
+            byte[] last = rows.getLast().key();
             byte[] next = Arrays.copyOf(last, last.length + 1);
             view = (Response.ViewPage) connection
                     .sendAndAwait(client -> client.admin().snapshotPageAsync(shard, first.nodeId(), viewId, next))

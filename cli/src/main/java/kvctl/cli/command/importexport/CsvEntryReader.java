@@ -97,7 +97,7 @@ final class CsvEntryReader implements EntryReader {
         if (cells.size() <= Math.max(columns.key(), columns.value())) {
             throw text.missingSeparatorError(
                     start,
-                    cells.get(cells.size() - 1),
+                    cells.getLast(),
                     columns.count() == 2
                             ? "The line has no value: the key is not followed by a " + separatorName() + "."
                             : "The line has " + cells.size() + " of " + columns.count() + " cells.",

@@ -125,7 +125,7 @@ final class ImportLexer extends SourceReader {
             lines.add(line.toString());
             offset += peek(offset) == '\r' && peek(offset + 1) == '\n' ? 2 : 1;
         } while (offset < MAX_LOOKAHEAD_CHARS
-                && (isLookaheadBuffered(offset) || needsNext.test(lines.get(lines.size() - 1)))
+                && (isLookaheadBuffered(offset) || needsNext.test(lines.getLast()))
                 && peek(offset) != EOF);
         return lines;
     }

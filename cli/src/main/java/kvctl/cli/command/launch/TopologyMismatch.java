@@ -113,7 +113,7 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
                 command.append(" --first-node n0");
             }
             int firstPort = sortedPorts(desired).get(0);
-            command.append(" --base-port ").append(collides ? usedPorts.get(usedPorts.size() - 1) + 1 : firstPort);
+            command.append(" --base-port ").append(collides ? usedPorts.getLast() + 1 : firstPort);
         }
         command.append(" starts a new, empty cluster alongside it");
         return request.file() != null && collides

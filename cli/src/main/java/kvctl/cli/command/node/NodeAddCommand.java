@@ -184,7 +184,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         boolean refersToLog = NodeStartupCoordinator.refersToLog(failure);
         List<String> remaining = new ArrayList<>();
         for (String name : addedNodes) {
-            if (refersToLog && name.equals(addedNodes.get(addedNodes.size() - 1))) {
+            if (refersToLog && name.equals(addedNodes.getLast())) {
                 // The log is about to be deleted.
                 new LogTail(NodeLauncher.logFile(cluster.dir(), name))
                         .readLastLines(LOG_TAIL_LINES)

@@ -85,7 +85,7 @@ final class RollingRestart implements AutoCloseable {
             awaitOthersCaughtUp(node, nodes, waitMs);
             transferLeaderships(node.id());
             shell.cancellation().throwIfCancelled();
-            boolean isLast = node.equals(remaining.get(remaining.size() - 1));
+            boolean isLast = node.equals(remaining.getLast());
             processes.restart(List.of(node), () -> {}, isLast ? waitMs : Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS));
             restarted.add(node.id());
         }

@@ -222,7 +222,7 @@ final class SurvivingDisks implements AutoCloseable {
                 if (!page.more()) {
                     break;
                 }
-                byte[] last = page.rows().get(page.rows().size() - 1).key();
+                byte[] last = page.rows().getLast().key();
                 page = snapshot.readPage(Arrays.copyOf(last, last.length + 1), Limits.TARGET_PAGE_BYTES);
             }
         }

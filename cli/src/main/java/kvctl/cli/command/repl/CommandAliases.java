@@ -60,7 +60,7 @@ final class CommandAliases {
         List<Tokenizer.Token> tokens = line.tokens();
         return text.substring(0, tokens.get(tokens.size() - typed.length).start())
                 + String.join(" ", resolved.stream().map(CliText::quote).toList())
-                + text.substring(tokens.get(tokens.size() - 1).end());
+                + text.substring(tokens.getLast().end());
     }
 
     /**

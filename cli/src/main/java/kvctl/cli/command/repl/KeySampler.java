@@ -29,7 +29,7 @@ final class KeySampler {
             List<byte[]> keys = readKeys(client.scan(prefix, new byte[0], MAX_SCANNED_KEYS), deadlineNs);
             boolean mayHaveMore = keys.size() == MAX_SCANNED_KEYS;
             while (mayHaveMore) {
-                byte[] from = successorOfCommonPrefix(keys.get(0), keys.get(keys.size() - 1));
+                byte[] from = successorOfCommonPrefix(keys.get(0), keys.getLast());
                 mayHaveMore =
                         from.length > prefix.length && keys.addAll(readKeys(client.scan(prefix, from, 1), deadlineNs));
             }

@@ -69,7 +69,7 @@ public final class ReplCompleter implements Completer {
      */
     public List<Candidate> completeArguments(List<String> args) {
         List<Candidate> candidates = new ArrayList<>();
-        completeCommand(args, 0, args.get(args.size() - 1), candidates);
+        completeCommand(args, 0, args.getLast(), candidates);
         return candidates;
     }
 

@@ -26,7 +26,7 @@ final class ReplParser implements Parser {
 
     private static CommandReader.ParsedCommand parseLastCommand(String text) {
         List<CommandReader.ParsedCommand> all = CommandReader.readAll(text);
-        return all.get(all.size() - 1);
+        return all.getLast();
     }
 
     /** Always returns false, so that JLine treats a backslash as an ordinary character and does not strip it. */
@@ -58,7 +58,7 @@ final class ReplParser implements Parser {
                             .equals("\\") // A lone backslash starts a backslash command, not a line continuation.
                     ? List.of(new Tokenizer.Token("\\", length - 1, length, (char) 0))
                     : typed.parsed().tokens();
-            Tokenizer.Token lastToken = tokens.isEmpty() ? null : tokens.get(tokens.size() - 1);
+            Tokenizer.Token lastToken = tokens.isEmpty() ? null : tokens.getLast();
             boolean inside = lastToken != null && lastToken.end() == length;
             cursorToken = inside ? lastToken : null;
             cursorTokenLength = inside ? length - lastToken.start() : 0;
@@ -70,7 +70,7 @@ final class ReplParser implements Parser {
 
         @Override
         public String word() {
-            return words.get(words.size() - 1);
+            return words.getLast();
         }
 
         @Override

@@ -55,7 +55,7 @@ public final class ExpectCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         String[] command = args.subList(0, args.size() - 1).toArray(String[]::new);
-        byte[] expected = Bytes.fromText(args.get(args.size() - 1));
+        byte[] expected = Bytes.fromText(args.getLast());
         Console console = shell.console();
         CapturedOutput printed = new CapturedOutput(expected.length + EXTRA_CAPTURE_BYTES);
         GlobalSettings settings = shell.settings();

@@ -165,7 +165,7 @@ final class NodePoller {
         waitingSinceMs = null;
         List<NodeSight.Event> events = result.diagnostics().events();
         if (!events.isEmpty()) {
-            lastEventNumber = events.get(events.size() - 1).number();
+            lastEventNumber = events.getLast().number();
             events.stream().filter(EventFormatter::isFaultEvent).forEach(event -> {
                 faultsChanged = true;
                 reconnectingSinceMs = wasAway ? reconnectingSinceMs : Long.valueOf(event.atMs());

@@ -48,7 +48,7 @@ public final class CommandLineExecutor {
     private static Tokenizer.TokenizedLine sliceTokens(
             Tokenizer.TokenizedLine line, int from, int to, @Nullable String pipe) {
         List<Tokenizer.Token> tokens = new ArrayList<>(line.tokens().subList(from, to));
-        Tokenizer.Token last = tokens.get(tokens.size() - 1);
+        Tokenizer.Token last = tokens.getLast();
         if (to < line.tokens().size()) {
             tokens.remove(last);
             String text = last.text().substring(0, last.text().length() - 1);

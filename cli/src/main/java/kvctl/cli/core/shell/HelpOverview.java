@@ -61,7 +61,7 @@ public final class HelpOverview {
         for (HelpGroup group : CommandTable.helpGroups()) {
             List<String> lines = new ArrayList<>(List.of(""));
             for (String name : group.commands()) {
-                String line = lines.get(lines.size() - 1);
+                String line = lines.getLast();
                 if (excluded.contains(name)) {
                     continue;
                 }

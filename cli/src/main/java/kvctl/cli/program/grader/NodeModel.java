@@ -33,7 +33,7 @@ final class NodeModel {
     }
 
     int lastTerm() {
-        return log.isEmpty() ? 0 : log.get(log.size() - 1);
+        return log.isEmpty() ? 0 : log.getLast();
     }
 
     boolean hasPrefix(List<Integer> prefix) {

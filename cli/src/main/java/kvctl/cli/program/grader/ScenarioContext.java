@@ -234,7 +234,7 @@ final class ScenarioContext {
     /** Returns a key that has never been written. {@link #readAllKeys} includes it. */
     String newKey() {
         keys.add(Long.toString(firstKey + keys.size()));
-        return keys.get(keys.size() - 1);
+        return keys.getLast();
     }
 
     /** Returns the keys that {@link #newKey} has created. */

@@ -193,7 +193,7 @@ final class ScheduleExecutor {
         String leader = step.leader();
         List<String> followers = step.followers();
         List<Attempt> requests = requestsOf(leader);
-        if (!requests.isEmpty() && requests.get(requests.size() - 1).refusal() != null) {
+        if (!requests.isEmpty() && requests.getLast().refusal() != null) {
             requests.clear();
             return; // The node is no longer a leader.
         }

@@ -33,7 +33,7 @@ public final class MaelstromMessageLog {
     MaelstromMessageLog(Path directory) throws IOException {
         this.directory = directory;
         List<Path> files = listFiles(directory);
-        rollToNewFile(files.isEmpty() ? 0 : parseFileNumber(files.get(files.size() - 1)) + 1);
+        rollToNewFile(files.isEmpty() ? 0 : parseFileNumber(files.getLast()) + 1);
         lastSequenceNumber = currentBlock * MESSAGES_PER_BLOCK;
     }
 

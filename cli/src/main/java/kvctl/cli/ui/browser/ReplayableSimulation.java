@@ -66,7 +66,7 @@ final class ReplayableSimulation {
      */
     void submitCommand(String line, long timeoutMs, Consumer<CommandResult> callback) {
         while (commandLog.size() > startedCount) {
-            commandLog.remove(commandLog.size() - 1);
+            commandLog.removeLast();
         }
         commandLog.add(new RecordedCommand(cluster.tickCount(), timeoutMs, line));
         startNextCommand(callback);

@@ -149,49 +149,46 @@ final class SimulatedMessages {
 
     /** Returns a message's type, followed by pairs of a field name, as in Figure 2 of the Raft paper, and its value. */
     private static List<Object> describe(Message message) {
-        if (message instanceof Message.AppendEntries append) {
-            String entries = append.entries().stream()
-                    .map(SimulatedGroupClient::describeLogEntry)
-                    .collect(Collectors.joining(", ", "[", "]"));
-            return List.of(
-                    "AppendEntries",
-                    "leaderId",
-                    "n" + append.leaderId(),
-                    "prevLogIndex",
-                    append.prevLogIndex(),
-                    "prevLogTerm",
-                    append.prevLogTerm(),
-                    "entries",
-                    entries,
-                    "leaderCommit",
-                    append.leaderCommit());
-        } else if (message instanceof Message.AppendEntriesReply reply) {
-            return List.of("AppendEntries reply", "success", reply.success(), "matchIndex", reply.matchIndex());
-        } else if (message instanceof Message.RequestVote vote) {
-            return describeVoteRequest("RequestVote", vote.candidateId(), vote.lastLogIndex(), vote.lastLogTerm());
-        } else if (message instanceof Message.RequestVoteReply reply) {
-            return List.of("RequestVote reply", "voteGranted", reply.voteGranted());
-        } else if (message instanceof Message.PreVote vote) {
-            return describeVoteRequest("PreVote", vote.candidateId(), vote.lastLogIndex(), vote.lastLogTerm());
-        } else if (message instanceof Message.PreVoteReply reply) {
-            return List.of("PreVote reply", "voteGranted", reply.voteGranted());
-        } else if (message instanceof Message.TimeoutNow) {
-            return List.of("TimeoutNow");
-        } else if (message instanceof Message.ReadIndexReply reply) {
-            return List.of("ReadIndex reply", "readIndex", reply.readIndex());
-        } else if (message instanceof Message.InstallSnapshot chunk) {
-            return List.of(
-                    "InstallSnapshot",
-                    "leaderId",
-                    "n" + chunk.leaderId(),
-                    "lastIncludedIndex",
-                    chunk.lastIncludedIndex(),
-                    "lastIncludedTerm",
-                    chunk.lastIncludedTerm());
-        } else if (message instanceof Message.InstallSnapshotReply) {
-            return List.of("InstallSnapshot reply");
-        }
-        return List.of("ReadIndex");
+        return switch (message) {
+            case Message.AppendEntries append -> {
+                String entries = append.entries().stream()
+                        .map(SimulatedGroupClient::describeLogEntry)
+                        .collect(Collectors.joining(", ", "[", "]"));
+                yield List.of(
+                        "AppendEntries",
+                        "leaderId",
+                        "n" + append.leaderId(),
+                        "prevLogIndex",
+                        append.prevLogIndex(),
+                        "prevLogTerm",
+                        append.prevLogTerm(),
+                        "entries",
+                        entries,
+                        "leaderCommit",
+                        append.leaderCommit());
+            }
+            case Message.AppendEntriesReply reply ->
+                List.of("AppendEntries reply", "success", reply.success(), "matchIndex", reply.matchIndex());
+            case Message.RequestVote vote ->
+                describeVoteRequest("RequestVote", vote.candidateId(), vote.lastLogIndex(), vote.lastLogTerm());
+            case Message.RequestVoteReply reply -> List.of("RequestVote reply", "voteGranted", reply.voteGranted());
+            case Message.PreVote vote ->
+                describeVoteRequest("PreVote", vote.candidateId(), vote.lastLogIndex(), vote.lastLogTerm());
+            case Message.PreVoteReply reply -> List.of("PreVote reply", "voteGranted", reply.voteGranted());
+            case Message.TimeoutNow _ -> List.of("TimeoutNow");
+            case Message.ReadIndexReply reply -> List.of("ReadIndex reply", "readIndex", reply.readIndex());
+            case Message.InstallSnapshot chunk ->
+                List.of(
+                        "InstallSnapshot",
+                        "leaderId",
+                        "n" + chunk.leaderId(),
+                        "lastIncludedIndex",
+                        chunk.lastIncludedIndex(),
+                        "lastIncludedTerm",
+                        chunk.lastIncludedTerm());
+            case Message.InstallSnapshotReply _ -> List.of("InstallSnapshot reply");
+            case Message.ReadIndex _ -> List.of("ReadIndex");
+        };
     }
 
     private static List<Object> describeVoteRequest(String type, int candidateId, long lastIndex, long lastTerm) {

@@ -118,7 +118,7 @@ public record Lesson(
         for (String line : (text + "\n").split("\n", -1)) {
             lineNumber++;
             if (!stepLines.isEmpty() && (line.isEmpty() || line.startsWith("=="))) {
-                lessons.get(lessons.size() - 1).steps().add(Step.parse(stepLines, actionPositions));
+                lessons.getLast().steps().add(Step.parse(stepLines, actionPositions));
                 stepLines.clear();
                 actionPositions.clear();
             }
@@ -129,9 +129,9 @@ public record Lesson(
                 lessons.add(new Lesson(
                         lecture, nameAndTitle[0], nameAndTitle[1], new ArrayList<>(), "", new ArrayList<>()));
             } else if (line.startsWith("> ")) {
-                lessons.add(lessons.remove(lessons.size() - 1).withTakeawayLine(line.substring(2)));
+                lessons.add(lessons.removeLast().withTakeawayLine(line.substring(2)));
             } else if (line.startsWith("~ ")) {
-                lessons.get(lessons.size() - 1).cleanupCommands().add(line.substring(2));
+                lessons.getLast().cleanupCommands().add(line.substring(2));
             } else if (!line.isEmpty() && !line.startsWith("#")) {
                 stepLines.add(line);
                 if (fileName != null && Step.isAction(line)) {

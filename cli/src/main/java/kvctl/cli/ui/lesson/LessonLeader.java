@@ -53,7 +53,7 @@ final class LessonLeader {
         if (!namesRoles || commands.isEmpty()) {
             return;
         }
-        if (commands.get(commands.size() - 1).startsWith("pause ")) {
+        if (commands.getLast().startsWith("pause ")) {
             expectedLeader = null; // Every check would wait for the paused node, and so would the user.
             return;
         }

@@ -162,7 +162,7 @@ final class LessonVariables {
         set("one", followers.get(0));
         set("two", followers.get(half));
         set("three", followers.get(half - 1));
-        set("four", followers.get(followers.size() - 1));
+        set("four", followers.getLast());
         set("size", spellNumber(size));
         set("majority", spellNumber(group.majority()));
         bindings.put("followers", followers);
@@ -190,8 +190,7 @@ final class LessonVariables {
                 text,
                 (name, values) -> values.size() < 2
                         ? String.join("", values)
-                        : String.join(", ", values.subList(0, values.size() - 1)) + " and "
-                                + values.get(values.size() - 1));
+                        : String.join(", ", values.subList(0, values.size() - 1)) + " and " + values.getLast());
     }
 
     /**

@@ -54,9 +54,7 @@ final class SequenceDiagramRenderer {
 
     private void addLane(String name) {
         int step = Math.max(3, Math.min(8, columns / 3 / (nodes.size() + 1)));
-        int column = laneColumns.isEmpty()
-                ? 0
-                : Math.max(laneColumns.get(laneColumns.size() - 1) + step, header.length() + 1);
+        int column = laneColumns.isEmpty() ? 0 : Math.max(laneColumns.getLast() + step, header.length() + 1);
         header.append(" ".repeat(column - header.length())).append(TextWidth.truncate(name, MAX_NAME_WIDTH));
         lanes.add(name);
         laneColumns.add(column);
@@ -74,7 +72,7 @@ final class SequenceDiagramRenderer {
     List<String> render(MessageLogEntry message) {
         int from = laneColumnOf(message.from());
         int to = laneColumnOf(message.to());
-        StringBuilder bars = new StringBuilder(" ".repeat(laneColumns.get(laneColumns.size() - 1) + 2));
+        StringBuilder bars = new StringBuilder(" ".repeat(laneColumns.getLast() + 2));
         laneColumns.forEach(column -> bars.setCharAt(column, '|'));
         String arrow = formatArrow(message, to - from);
         int left = Math.min(from, to);

@@ -453,7 +453,7 @@ public final class TopRenderer {
             String suffix = !status.isDone() ? " ..." : status.error() == null ? "  done" : "  failed:";
             lines.add(console.colorize(Color.CYAN, TextWidth.truncate("$ " + status.command() + suffix, columns)));
         }
-        String problem = last.isEmpty() ? null : last.get(last.size() - 1).error();
+        String problem = last.isEmpty() ? null : last.getLast().error();
         if (problem != null) {
             lines.add(console.colorize(
                     Color.RED, TextWidth.truncate("  " + Bytes.toPrintable(Bytes.fromText(problem), false), columns)));

@@ -172,7 +172,7 @@ public final class BenchCompareCommand implements Callable<Integer> {
      * @param leadingCells the first cells of the row, the last of which is the field's name
      */
     private static Object[] buildRow(List<String> leadingCells, List<SavedBenchResult> results, boolean showRatios) {
-        String name = leadingCells.get(leadingCells.size() - 1);
+        String name = leadingCells.getLast();
         List<Object> cells = new ArrayList<>(leadingCells);
         for (int i = 0; i < results.size(); i++) {
             cells.add(fieldValue(name, results.get(i)));

@@ -96,7 +96,7 @@ final class ConsistencyCheckRun implements AutoCloseable {
                 ? LinearizabilityWorkload.start(txns, views, options)
                 : LinearizabilityWorkload.start(recorder, views, options);
         // The first connection is reserved for clients that only read.
-        KvClient probeClient = views.get(views.size() - 1);
+        KvClient probeClient = views.getLast();
         program = options.isLinKv()
                 ? new ProgramCheck(cluster, recorder, probeClient, workload, lastKeyOfRun(options))
                 : null;

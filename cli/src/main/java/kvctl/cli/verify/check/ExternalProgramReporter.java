@@ -156,8 +156,8 @@ final class ExternalProgramReporter {
             if (raftViolation != null) {
                 printLastMessages(raftViolation.node(), raftViolation.atMs() * 1000 + 1000, List.of());
             } else if (!verdict.operations().isEmpty()) {
-                List<MessageLogEntry> exchange = findRequestAndReply(
-                        verdict.operations().get(verdict.operations().size() - 1));
+                List<MessageLogEntry> exchange =
+                        findRequestAndReply(verdict.operations().getLast());
                 if (!exchange.isEmpty()) {
                     printLastMessages(exchange.get(1).from(), exchange.get(1).loggedUs(), exchange);
                 }

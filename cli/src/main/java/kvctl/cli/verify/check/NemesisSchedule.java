@@ -197,7 +197,7 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs, List<FaultTyp
                 deck.addAll(kinds);
                 Collections.shuffle(deck, new Random(random.nextLong()));
             }
-            FaultType kind = deck.remove(deck.size() - 1);
+            FaultType kind = deck.removeLast();
             long at = startMs + (long) (intervalMs * 0.1 * random.nextDouble());
             long activeMs = (long) (intervalMs
                     * (MIN_ACTIVE_FRACTION + (MAX_ACTIVE_FRACTION - MIN_ACTIVE_FRACTION) * random.nextDouble()));

@@ -67,7 +67,7 @@ record ViolatingOperations(List<OperationRow> rows, int totalOperations) {
         List<Operation> others = verdict.window().stream()
                 .filter(op -> !ordered.contains(op.call()))
                 .toList();
-        long atNs = order.isEmpty() ? 0 : order.get(order.size() - 1).startNs();
+        long atNs = order.isEmpty() ? 0 : order.getLast().startNs();
         others.stream()
                 .sorted(Comparator.comparingLong(op -> Math.abs(op.startNs() - atNs)))
                 .limit(MAX_ROWS - rows.size())

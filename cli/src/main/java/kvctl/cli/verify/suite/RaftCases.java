@@ -486,7 +486,7 @@ public final class RaftCases {
                 parallel.add(
                         context.client().putAsync(group.keyInGroup("agree-" + i), TestContext.toBytes("v" + round)));
             }
-            context.await(parallel.get(parallel.size() - 1), "a put on the unreliable network");
+            context.await(parallel.getLast(), "a put on the unreliable network");
         }
         context.awaitAll(parallel, "puts on the unreliable network");
         context.logStep("%d puts on the unreliable network in %d ms", parallel.size(), context.msSince(startNs));

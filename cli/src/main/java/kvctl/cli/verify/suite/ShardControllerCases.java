@@ -124,7 +124,7 @@ public final class ShardControllerCases {
     }
 
     private Configuration applyAndCheckChange(String description, Change change) {
-        Configuration before = history.get(history.size() - 1);
+        Configuration before = history.getLast();
         Configuration updated = context.controller().applyChange(description, change);
         context.assertCondition(
                 updated.number() == before.number() + 1,

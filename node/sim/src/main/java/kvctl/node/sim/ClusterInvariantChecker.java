@@ -288,7 +288,7 @@ final class ClusterInvariantChecker {
             if (!page.more()) {
                 break;
             }
-            byte[] last = page.rows().get(page.rows().size() - 1).key();
+            byte[] last = page.rows().getLast().key();
             from = Arrays.copyOf(last, last.length + 1);
         }
         return rows;

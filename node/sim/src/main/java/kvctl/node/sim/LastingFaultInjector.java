@@ -147,7 +147,7 @@ final class LastingFaultInjector {
 
     private void applyToNetwork(LastingFault fault) {
         int from = fault.nodeIds().get(0);
-        int to = fault.nodeIds().get(fault.nodeIds().size() - 1);
+        int to = fault.nodeIds().getLast();
         switch (fault.kind()) {
             case ISOLATION -> cluster.network().isolate(from);
             case ONE_WAY_CUT -> cluster.network().cutLink(from, to);
