@@ -42,6 +42,9 @@ public final class NodeLauncher {
             "-XX:-C1ProfileBranches",
             "-XX:-C1ProfileCalls",
             "-XX:-C1ProfileCheckcasts",
+            // Without call counts, C2 would take every call site for cold and inline almost nothing.
+            "-XX:MinInlineFrequencyRatio=0",
+            "-XX:InlineFrequencyRatio=0",
             // The interpreter collects a short profile instead, which lets C2 inline most interface calls.
             "-XX:Tier0ProfilingStartPercentage=20",
             // Less inlining, few loop optimizations and no speculation cut C2's own work to a fraction.
