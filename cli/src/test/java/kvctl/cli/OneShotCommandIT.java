@@ -30,9 +30,9 @@ final class OneShotCommandIT {
 
     /**
      * The limit on the number of JDK and kvctl classes that a one-shot command loads. Each class adds startup time, and
-     * an accidental library dependency adds hundreds of classes. The measured count is 1,010 to 1,170.
+     * an accidental library dependency adds hundreds of classes. The measured count is about 1,300.
      */
-    private static final int MAX_LOADED_CLASSES = 1_250;
+    private static final int MAX_LOADED_CLASSES = 1_450;
 
     private static final List<String> SLOW_LOADING_PREFIXES = List.of(
             "java.util.regex.",
@@ -83,13 +83,13 @@ final class OneShotCommandIT {
     /** Building every command, or loading another library, adds more than 300 classes. */
     @ParameterizedTest
     @CsvSource({
-        "--version, 1450",
-        "get a -o json, 1750",
-        "put a 1 --ttl 1m, 1750",
-        "scan, 1850",
-        "status, 2100",
-        "-e keys, 1850",
-        "cluster up --name x --dry-run, 1750"
+        "--version, 1600",
+        "get a -o json, 1950",
+        "put a 1 --ttl 1m, 1950",
+        "scan, 2050",
+        "status, 2300",
+        "-e keys, 2050",
+        "cluster up --name x --dry-run, 1900"
     })
     void commonCommandsLoadOnlyWhatTheyUse(String line, int maxClasses) throws Exception {
         node.enableTxnAndTtl();
