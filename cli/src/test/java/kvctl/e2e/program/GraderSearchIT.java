@@ -9,11 +9,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
-/** Tests the grader's search of random schedules, which runs up to 40 clusters. */
+/** Tests the grader's search of random schedules, which runs up to 40 clusters and needs the whole machine. */
 @Tag("alone")
+@Tag("exclusive")
 final class GraderSearchIT extends GraderTestBase {
     @Tag("soak")
-    @Tag("exclusive")
     @Test
     void searchPassesACorrectProgram() throws Exception {
         KvctlRunner.CommandResult result = grade(programWith("envelope+forwards+snapshots"), "Search --seed 1")
@@ -29,7 +29,6 @@ final class GraderSearchIT extends GraderTestBase {
     }
 
     @Tag("soak")
-    @Tag("exclusive")
     @Test
     void searchFindsABugInAProgramThatUsesRpc() throws Exception {
         assertSearchFinds("counts-old-acknowledgements+rpc");
