@@ -59,7 +59,7 @@ record ReportedRaftState(
                 parseOptionalInteger(body, "commit", -1),
                 parseOptionalInteger(body, "first", 1),
                 body.hasNonNull("log") ? parseLog(body.get("log")) : null,
-                vote.isMissingNode() ? null : vote.isNull() ? "" : vote.asString(""));
+                vote.isMissingNode() ? null : vote.asString(""));
     }
 
     /**
