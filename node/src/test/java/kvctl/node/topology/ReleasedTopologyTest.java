@@ -48,6 +48,8 @@ final class ReleasedTopologyTest {
             answer_within: 1s
             replace_after: 10m
             move_leaders: false
+            redis_split_mset: true
+            allow_other_users: true
             tls: certs
             tokens: secrets
             names: [kv.example.org]

@@ -129,6 +129,8 @@ class TopologyTest {
                 ack: leader
                 storage: memory
                 redis: moved
+                redis_split_mset: true
+                allow_other_users: true
                 answer_within: 3s
                 tls: certs
                 tokens: /etc/kvctl
@@ -145,7 +147,11 @@ class TopologyTest {
                         "certs",
                         "/etc/kvctl",
                         List.of("kv.example.org"),
-                        null));
+                        null,
+                        0,
+                        true,
+                        true,
+                        true));
         assertThat(Topology.parse("t.yaml", topology.toYaml())).isEqualTo(topology);
         assertThat(errorHeadlines("""
                         cluster: demo
@@ -204,7 +210,8 @@ class TopologyTest {
                         "topology.yaml:3:1: unknown field 'copies'. Fields allowed here: cluster, shards, "
                                 + "placement, vnodes, "
                                 + "base_port, nodes, controller, groups, replicas, node, read, ack, storage, redis, "
-                                + "answer_within, replace_after, move_leaders, tls, tokens, names, program.",
+                                + "redis_split_mset, answer_within, replace_after, move_leaders, tls, tokens, "
+                                + "allow_other_users, names, program.",
                         "topology.yaml:5:24: unknown field 'hots'. Did you mean 'host'?",
                         "topology.yaml:6:19: port 7101 of node 'mumbai' is already used by node 'delhi' on 127.0.0.1.",
                         "topology.yaml:7:3: the names 'Delhi' and 'delhi' differ only in case; some file systems can't tell their directories apart.",

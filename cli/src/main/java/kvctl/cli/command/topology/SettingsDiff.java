@@ -90,11 +90,13 @@ final class SettingsDiff {
         values.put("read", service.read());
         values.put("ack", service.ack());
         values.put("redis", service.redis());
+        values.put("redis_split_mset", service.redisSplitMset());
         values.put("answer_within", service.answerMs());
         values.put("replace_after", service.replaceAfterMs());
         values.put("move_leaders", service.movesLeaders());
         values.put("tls", TopologyFiles.realPath(service.tls()));
         values.put("tokens", TopologyFiles.realPath(service.tokens()));
+        values.put("allow_other_users", service.allowsOtherUsers());
         values.put("names", Set.copyOf(service.names()));
         values.put("program", Optional.ofNullable(service.program()));
         for (Topology.Node each : topology.present()) {

@@ -21,6 +21,8 @@ public final class ServiceBuilder {
     public @Nullable Program program;
     public int replaceAfterMs;
     public boolean movesLeaders = true;
+    public boolean allowsOtherUsers;
+    public boolean redisSplitMset;
 
     ServiceBuilder() {}
 
@@ -38,12 +40,26 @@ public final class ServiceBuilder {
         copy.program = original.program();
         copy.replaceAfterMs = original.replaceAfterMs();
         copy.movesLeaders = original.movesLeaders();
+        copy.allowsOtherUsers = original.allowsOtherUsers();
+        copy.redisSplitMset = original.redisSplitMset();
         change.accept(copy);
         return copy.build();
     }
 
     Topology.Service build() {
         return new Topology.Service(
-                read, ack, storage, redis, answerMs, tls, tokens, names, program, replaceAfterMs, movesLeaders);
+                read,
+                ack,
+                storage,
+                redis,
+                answerMs,
+                tls,
+                tokens,
+                names,
+                program,
+                replaceAfterMs,
+                movesLeaders,
+                allowsOtherUsers,
+                redisSplitMset);
     }
 }

@@ -153,6 +153,8 @@ public record Topology(
      * @param replaceAfterMs the silence after which a node's replicas move to other nodes. They never move if it is
      *     {@link Integer#MAX_VALUE}, or 0, which means that the file does not have the setting
      * @param movesLeaders whether leaderships move to balance the nodes, and away from slow ones
+     * @param allowsOtherUsers whether all users of a node's machine may connect without a token, and not only the owner
+     * @param redisSplitMset whether an MSET may span shards, in which case it is atomic only within each shard
      */
     public record Service(
             Freshness.Level read,
@@ -165,39 +167,12 @@ public record Topology(
             List<String> names,
             @Nullable Program program,
             int replaceAfterMs,
-            @Internal boolean movesLeaders) {
-
-        /** Creates settings with which leaderships move automatically. */
-        public Service(
-                Freshness.Level read,
-                Ack ack,
-                StorageKind storage,
-                RedisRoute redis,
-                int answerMs,
-                String tls,
-                String tokens,
-                List<String> names,
-                @Nullable Program program,
-                int replaceAfterMs) {
-            this(read, ack, storage, redis, answerMs, tls, tokens, names, program, replaceAfterMs, true);
-        }
+            @Internal boolean movesLeaders,
+            @Internal boolean allowsOtherUsers,
+            @Internal boolean redisSplitMset) {
 
         @Internal
         public Service {}
-
-        /** Creates settings with which the replicas of a silent node stay where they are. */
-        public Service(
-                Freshness.Level read,
-                Ack ack,
-                StorageKind storage,
-                RedisRoute redis,
-                int answerMs,
-                String tls,
-                String tokens,
-                List<String> names,
-                @Nullable Program program) {
-            this(read, ack, storage, redis, answerMs, tls, tokens, names, program, 0);
-        }
 
         public static final Service DEFAULT = new ServiceBuilder().build();
 

@@ -44,11 +44,13 @@ final class TopologyReader {
         "ack",
         "storage",
         "redis",
+        "redis_split_mset",
         "answer_within",
         "replace_after",
         "move_leaders",
         "tls",
         "tokens",
+        "allow_other_users",
         "names",
         "program"
     };
@@ -219,6 +221,10 @@ final class TopologyReader {
                 top, "replace_after", service.replaceAfterMs, TopologyValueCodec::parseReplacementDelayMs);
         service.movesLeaders =
                 source.parseScalarField(top, "move_leaders", service.movesLeaders, TopologyValueCodec::parseBoolean);
+        service.allowsOtherUsers = source.parseScalarField(
+                top, "allow_other_users", service.allowsOtherUsers, TopologyValueCodec::parseBoolean);
+        service.redisSplitMset = source.parseScalarField(
+                top, "redis_split_mset", service.redisSplitMset, TopologyValueCodec::parseBoolean);
         return service.build();
     }
 

@@ -156,6 +156,9 @@ final class TopologyWriter {
         top.put("ack", TopologyValueCodec.formatEnum(service.ack()));
         top.put("storage", TopologyValueCodec.formatEnum(service.storage()));
         top.put("redis", TopologyValueCodec.formatEnum(service.redis()));
+        if (service.redisSplitMset()) {
+            top.put("redis_split_mset", true);
+        }
         top.put("answer_within", service.answerMs() + "ms");
         if (!service.movesLeaders()) {
             top.put("move_leaders", false);
@@ -168,6 +171,9 @@ final class TopologyWriter {
         }
         if (!service.tokens().isEmpty()) {
             top.put("tokens", service.tokens());
+        }
+        if (service.allowsOtherUsers()) {
+            top.put("allow_other_users", true);
         }
         if (!service.names().isEmpty()) {
             top.put("names", service.names());
