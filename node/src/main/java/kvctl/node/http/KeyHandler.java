@@ -111,7 +111,7 @@ final class KeyHandler {
                         : client.writeAsync(
                                 expectedVersion == null ? Op.PUT : Op.CAS, key, version, request.value(), id);
             case APPEND -> client.appendAsync(key, request.value(), id);
-            case DELETE -> client.deleteAsync(key, version, id);
+            case DELETE -> version == 0 ? client.deleteAsync(key, id) : client.deleteAsync(key, version, id);
             case INCR -> txn.apply(Txn.Write.incr(key, request.incrementAmount()));
             case EXPIRE, PERSIST -> txn.apply(Txn.Write.expire(key, request.ttlMs()));
             case GET -> throw new IllegalArgumentException("GET is not a write operation");
