@@ -75,7 +75,7 @@ public final class ExplainJoinCommand implements Callable<Integer> {
             boolean isComplete = progress.isComplete();
             ShardStatusView view = ShardStatusView.poll(shell.connection());
             moves.forEach(move -> updateMigrationTiming(view, move, timings.get(move.shardId())));
-            return isComplete || timings.values().stream().noneMatch(timing -> timing.servedMs == null);
+            return isComplete;
         });
     }
 

@@ -26,8 +26,8 @@ import picocli.CommandLine.Parameters;
             "    kvctl leave g3",
             "  Only show what would move:",
             "    kvctl leave g3 --plan",
-            "  Remove two groups and wait until their shards have moved:",
-            "    kvctl leave g2 g3 --wait"
+            "  Remove two groups:",
+            "    kvctl leave g2 g3"
         })
 public final class LeaveGroupCommand implements Callable<Integer> {
     /**
@@ -59,14 +59,10 @@ public final class LeaveGroupCommand implements Callable<Integer> {
         ShardMap map = shell.connection().fetchShardMap();
         List<String> names = groups.stream()
                 .distinct()
-                .filter(name ->
-                        runner.hasExpectedConfigNumberOption() || map.group(name) != null || !hasLeftRecently(name))
+                .filter(name -> runner.hasExpectedConfigNumberOption() || !hasLeftRecently(name))
                 .toList();
         if (names.isEmpty()) {
-            return runner.reportAlreadyApplied(
-                    shell,
-                    "leave",
-                    shell.connection().admin().fetchShardConfiguration(0).configuration());
+            return runner.repeatLeave(shell, groups);
         }
         for (String name : names) {
             if (map.group(name) == null
@@ -108,14 +104,14 @@ public final class LeaveGroupCommand implements Callable<Integer> {
     }
 
     /**
-     * Returns whether the group was part of a recent configuration. This distinguishes a repeated {@code leave} from a
-     * mistyped group name.
+     * Returns whether the group was part of a recent configuration, but is not in the latest one. This distinguishes a
+     * repeated {@code leave} from a mistyped group name. The group's shards may still be moving.
      */
     private boolean hasLeftRecently(String name) {
         Configuration latest =
                 shell.connection().admin().fetchShardConfiguration(0).configuration();
         if (latest.group(name) != null) {
-            return false; // The shard map came from a node that has missed the join.
+            return false;
         }
         long newest = latest.number();
         for (long number = newest - 1; number > Math.max(0, newest - MAX_CONFIGURATIONS_SEARCHED); number--) {

@@ -8,6 +8,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ClusterAdmin;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ReplicaChange;
 import kvctl.cli.core.shell.Shell;
@@ -45,10 +46,10 @@ final class ReconfigurationRunner {
                     + "with 7.")
     private @Nullable Long expectedNumber;
 
-    @Option(names = "--wait", description = "Wait until everything has moved, even if the output is piped.")
+    @Option(names = "--wait", description = "Wait until everything has moved (default).")
     private boolean wait;
 
-    @Option(names = "--no-wait", description = "Return as soon as the change is committed, even on a terminal.")
+    @Option(names = "--no-wait", description = "Return as soon as the change is committed, before the data has moved.")
     private boolean noWait;
 
     /** The {@code --vnodes} option of a command whose plan compares the placements, or null for other commands. */
@@ -227,10 +228,23 @@ final class ReconfigurationRunner {
      * Reports that the requested change is already part of the configuration. Nothing is submitted, but the command can
      * still wait for replica changes that are in progress.
      */
-    int reportAlreadyApplied(Shell shell, String commandName, Configuration current) {
+    private int reportAlreadyApplied(Shell shell, String commandName, Configuration current) {
         validateOptions();
         ShardMap map = shell.connection().shardMap();
         return reportResult(shell, commandName, new Response.Reconfigured(current, current, ALREADY_DONE), map, true);
+    }
+
+    /** Waits for an earlier {@code leave} of the groups, and fails if that change is cancelled meanwhile. */
+    int repeatLeave(Shell shell, List<String> names) {
+        ClusterAdmin admin = shell.connection().admin();
+        reportAlreadyApplied(shell, "leave", admin.fetchShardConfiguration(0).configuration());
+        Configuration latest = admin.fetchShardConfiguration(0).configuration();
+        for (String name : names) {
+            if (latest.group(name) != null) {
+                throw ReconfigurationCheck.conflict(name + " has not left.");
+            }
+        }
+        return 0;
     }
 
     /**
@@ -289,24 +303,22 @@ final class ReconfigurationRunner {
             areReplicasInPlace = awaitMoves(shell, () -> {
                 String time = change.awaitPlacement();
                 change.requireNotSuperseded();
-                shell.output().printInfo("All replicas are in place after " + time);
+                printCompletion(shell, "All replicas are in place after " + time);
             });
         } else if (moves > 0) {
             awaitMoves(
                     shell,
-                    () -> shell.output()
-                            .printInfo(formatShardCount(moves) + " moved in "
+                    () -> printCompletion(shell, formatShardCount(moves) + " moved in "
                                     + new MigrationProgress(shell, result).displayUntilComplete()));
         }
         return 0;
     }
 
-    private boolean waits(Shell shell) {
-        return wait
-                || !noWait
-                        && (shell.session().waitDeadlineMs() != null
-                                || shell.console().isStdoutTty()
-                                        && shell.console().isStderrTty());
+    /** Prints a note that the moves have finished, unless a program expects only JSON on standard error. */
+    private static void printCompletion(Shell shell, String note) {
+        if (!shell.settings().outputFormat().isJson()) {
+            shell.output().printInfo(note);
+        }
     }
 
     /** Prints for people what a join, a leave or a move does, what has moved, and how to undo it. */
@@ -327,7 +339,7 @@ final class ReconfigurationRunner {
         if (shell.settings().isQuiet()) {
             return;
         }
-        if (!moves.isEmpty() && !waits(shell)) {
+        if (!moves.isEmpty() && noWait) {
             printWrapped(shell, "'" + prefix + "migrations' shows the progress.");
         }
         if (!isFinished
@@ -367,20 +379,22 @@ final class ReconfigurationRunner {
     }
 
     /**
-     * Runs a wait for the moves if the command is to wait, and returns whether they have finished. If the REPL ends a
-     * wait that the user has not asked for, the command has still succeeded.
+     * Waits for the moves unless {@code --no-wait} was given, and returns whether they have finished. If the REPL returns
+     * the prompt because only another command can help, and no option asked for the wait, the command still succeeds.
      */
     private boolean awaitMoves(Shell shell, Runnable waitAndReport) {
+        if (noWait) {
+            return false;
+        }
         try {
-            if (waits(shell)) {
-                waitAndReport.run();
-            }
-            return waits(shell);
+            waitAndReport.run();
+            return true;
         } catch (UserException e) {
             if (e.code() != ExitCode.EXPECTATION || wait || shell.session().waitDeadlineMs() != null) {
                 throw e;
             }
             shell.output().printInfo(e.getMessage() + "\n" + e.hint());
+            shell.console().setImpliedOption("--no-wait"); // A recording of the session would otherwise wait for ever.
             return false;
         }
     }

@@ -3,7 +3,9 @@ package kvctl.cli.ui.web;
 import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import kvctl.cli.core.output.CapturedOutput;
 import kvctl.cli.core.output.Console;
@@ -110,6 +112,15 @@ final class WebCommandRunner {
                     "The web UI runs commands such as put, get, kill, pause, cut and heal; run others in a terminal.",
                     "in a terminal: kvctl " + text.strip());
         }
-        return args;
+        return command.isAllowedInWebUi() && command.effect() == ClusterEffect.MOVES ? withoutWaiting(args) : args;
+    }
+
+    /** Adds {@code --no-wait} unless the user asked to wait, because the web UI shows the moves as they happen. */
+    private static String[] withoutWaiting(String[] args) {
+        List<String> all = new ArrayList<>(List.of(args));
+        if (all.stream().noneMatch(argument -> argument.matches("--(no-|max-)?wait(=.*)?"))) {
+            all.add(1, "--no-wait");
+        }
+        return all.toArray(String[]::new);
     }
 }

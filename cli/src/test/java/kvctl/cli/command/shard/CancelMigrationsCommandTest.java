@@ -74,7 +74,7 @@ class CancelMigrationsCommandTest {
     void undoLinesOfAFrozenChangeRestoreTheConfiguration(String change, Placement placement) {
         start(1, placement);
         String before = run("join g2 n4 n5 n6 --wait", "query");
-        String out = run("migrate pause --at freeze", resolve(change) + " -o table");
+        String out = run("migrate pause --at freeze", resolve(change) + " --no-wait -o table");
         kvctl.cluster().runFor(2_000);
         assertThat(kvctl.run("join g9 n1").assertExitCode(7).err()).contains("migrate resume", "migrate cancel");
 
@@ -89,7 +89,7 @@ class CancelMigrationsCommandTest {
     @Test
     void finishedShardsStayAndKeepTheirGroup() {
         start(1, Placement.BALANCED);
-        run("migrate slow 1s", "join g2 n4 n5 n6", "sleep 3800ms");
+        run("migrate slow 1s", "join g2 n4 n5 n6 --no-wait", "sleep 3800ms");
 
         assertThat(run("migrate cancel")).contains("g1\tg2\tfinished", "g1\tg2\tcancelled");
         assertThat(run("query")).contains("g2\t1\tn4 n5 n6\t2\t6-7");
@@ -99,7 +99,7 @@ class CancelMigrationsCommandTest {
     @Test
     void frozenShardWithALostTargetIsExplained() {
         start(1, Placement.BALANCED);
-        run("migrate pause --at freeze", "join g2 n4", "sleep 3s", "kill n4");
+        run("migrate pause --at freeze", "join g2 n4 --no-wait", "sleep 3s", "kill n4");
 
         SimulatedShell.CommandResult result = kvctl.run("migrate cancel").assertExitCode(7);
 
@@ -112,8 +112,8 @@ class CancelMigrationsCommandTest {
     @CsvSource({
         "sleep 1ms, join g2 n4 --wait",
         "sleep 1ms, explain join g2 n4",
-        "join g2 n4, join g2 n4 --wait",
-        "join g2 n4; replica add g1 n5, join g2 n4 --wait"
+        "join g2 n4 --no-wait, join g2 n4",
+        "join g2 n4 --no-wait; replica add g1 n5 --no-wait, join g2 n4"
     })
     void waitingCommandReportsTheCancellation(String setup, String line) {
         start(1, Placement.BALANCED);
@@ -144,7 +144,7 @@ class CancelMigrationsCommandTest {
     @MethodSource("cancelledChanges")
     void repeatedCommandFinishesAHalfCancelledChange(Placement placement, String setup, String change) {
         start(1, placement);
-        run(setup, "migrate slow 1s", change);
+        run(setup, "migrate slow 1s", change + " --no-wait");
         List<String> planned = shardCounts();
         run("sleep 3800ms", "migrate cancel", "migrate slow off");
         List<String> partial = shardCounts();
@@ -172,7 +172,7 @@ class CancelMigrationsCommandTest {
     void joinUndoesAHalfCancelledLeave() {
         start(1, Placement.BALANCED);
         String before = run("join g2 n4 --wait", "query");
-        run("migrate slow 1s", "leave g2", "sleep 3800ms", "migrate cancel", "migrate slow off");
+        run("migrate slow 1s", "leave g2 --no-wait", "sleep 3800ms", "migrate cancel", "migrate slow off");
 
         assertThat(kvctl.run("join g2 n4 --no-wait").assertExitCode(7).err()).contains("without --no-wait");
         assertThat(run("join g2 n4", "query")).isEqualTo(before);
@@ -181,7 +181,7 @@ class CancelMigrationsCommandTest {
     @Test
     void interruptedContinuationCanBeRepeated() {
         start(1, Placement.BALANCED);
-        String planned = run("migrate slow 1s", "join g2 n4", "query");
+        String planned = run("migrate slow 1s", "join g2 n4 --no-wait", "query");
         run("sleep 3800ms", "migrate cancel");
         kvctl.run("join g2 n4 --max-wait 1s").assertExitCode(10);
         run("migrate cancel");
@@ -202,7 +202,7 @@ class CancelMigrationsCommandTest {
     @Test
     void repeatedJoinFailsWhileItsCancellationIsUndecided() {
         start(1, Placement.BALANCED);
-        run("migrate pause --at freeze", "join g2 n4", "sleep 3s", "kill n4");
+        run("migrate pause --at freeze", "join g2 n4 --no-wait", "sleep 3s", "kill n4");
         kvctl.run("migrate cancel").assertExitCode(7);
 
         kvctl.run("join g2 n4 --yes --no-wait").assertExitCode(7);
@@ -211,7 +211,7 @@ class CancelMigrationsCommandTest {
     @Test
     void repeatedJoinFailsIfTheSourceCannotReportItsShards() {
         start(1, Placement.BALANCED);
-        run("join g2 n4 --wait", "leave g1 --wait", "migrate slow 1s", "join g3 n5", "sleep 3800ms");
+        run("join g2 n4 --wait", "leave g1 --wait", "migrate slow 1s", "join g3 n5 --no-wait", "sleep 3800ms");
         run("migrate cancel", "kill n4");
 
         assertThat(kvctl.run("join g3 n5")
@@ -237,7 +237,7 @@ class CancelMigrationsCommandTest {
         run(
                 "join g2 n3 n4 n5 --wait",
                 "migrate pause --at catch-up",
-                "leave g1",
+                "leave g1 --no-wait",
                 "sleep 2s",
                 "kill n3",
                 "node remove n3");
@@ -249,7 +249,7 @@ class CancelMigrationsCommandTest {
     @Test
     void mendEndsAPlainPause() {
         start(1, Placement.BALANCED);
-        run("migrate pause", "join g2 n4", "mend", "wait migrated");
+        run("migrate pause", "join g2 n4 --no-wait", "mend", "wait migrated");
 
         assertThat(kvctl.diagnose().map().steering()).isEqualTo(ShardMap.Steering.FREE);
     }
@@ -269,12 +269,12 @@ class CancelMigrationsCommandTest {
         run("join g2 " + pick(random, List.of("n2 n3 n4", "n4", "n3 n4 n5")) + " --wait");
         int phase = random.nextInt(MigrationPhase.values().length + 1);
         run("migrate pause" + (phase == 0 ? "" : " --at " + MigrationPhase.values()[phase - 1].word()));
-        run(resolve((String) change[0]), "sleep 4s");
+        run(resolve((String) change[0]) + " --no-wait", "sleep 4s");
         List<String> lost = loseNodes(random);
         assertThat(lost).isNotEmpty();
         if (random.nextBoolean()) {
             // This first attempt leaves a group that has lost its majority with a change that can never finish.
-            run("rebalance --without " + String.join(",", lost));
+            run("rebalance --without " + String.join(",", lost) + " --no-wait");
         }
 
         run("migrate cancel", "migrate resume", "sleep 4s");

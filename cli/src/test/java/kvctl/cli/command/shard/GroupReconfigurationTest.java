@@ -30,7 +30,7 @@ final class GroupReconfigurationTest {
                             .err())
                     .contains("Not changed. g2 has no majority: n4 and n5 are down.", "start n4' or");
             // The rejected "leave" command started no migration that would block this change.
-            kvctl.run("replica add g1 n4").assertSuccess();
+            kvctl.run("replica add g1 n4 --no-wait").assertSuccess();
             kvctl.run("start all");
             kvctl.run("leave g2 --wait").assertSuccess();
 
@@ -113,7 +113,7 @@ final class GroupReconfigurationTest {
 
             for (String change :
                     List.of("add g1 n4", "add g1 n5", "remove g1 n4", "remove g1 n1", "add g1 n4", "add g1 n1")) {
-                kvctl.run("replica " + change).assertSuccess();
+                kvctl.run("replica " + change + " --no-wait").assertSuccess();
             }
 
             assertThat(kvctl.run("query --no-header").assertSuccess().out()).contains("g1\t1\tn1 n2 n3 n4 n5\t");

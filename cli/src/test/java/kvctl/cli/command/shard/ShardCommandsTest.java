@@ -36,11 +36,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class ShardCommandsTest extends FakeNodeTestBase {
     private final FakeShardedCluster cluster = node.enableSharding();
 
+    private void assertChange(String out, String... args) {
+        assertThat(kv.run(args)).as(kv::err).isZero();
+        assertThat(kv.out()).isEqualTo(out);
+        assertThat(kv.err()).matches("((1 shard moved in|All replicas are in place after) .*\n)?");
+    }
+
     @Test
     void joinParsesGroupsAndNodesFromArguments() {
-        assertOutput(
-                0,
-                "configuration 4: 1 shard moves\n",
+        assertChange("configuration 4: 1 shard moves\n",
                 "join",
                 "--yes",
                 "g3",
@@ -104,7 +108,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
 
     @Test
     void joinAcceptsCommasBetweenNodes() {
-        assertOutput(0, "configuration 4: 1 shard moves\n", "join", "--yes", "g3", "solo,n2", "g4", "solo,", "n2");
+        assertChange("configuration 4: 1 shard moves\n", "join", "--yes", "g3", "solo,n2", "g4", "solo,", "n2");
         assertThat(lastReconfigureRequest().change())
                 .isEqualTo(new Change.Join(List.of(
                         new Change.NewGroup("g3", List.of(1, 2), 1), new Change.NewGroup("g4", List.of(1, 2), 1))));
@@ -114,7 +118,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     @Test
     void joinWarnsAboutTwoNodeGroupOnlyOnTerminal() {
         assertThat(kv.run("join", "--yes", "g3", "solo", "n2")).isZero();
-        assertThat(kv.err()).isEmpty();
+        assertThat(kv.err()).matches("1 shard moved in .*\n");
         kv.simulateTerminal();
         assertThat(kv.run("join", "--yes", "g3", "solo", "n2")).isZero();
         assertThat(kv.err()).contains("Group 'g3' has only two nodes: it is unavailable if either fails.");
@@ -162,7 +166,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
 
     @Test
     void leaveAndMoveAcceptOnlyExistingGroupsAndShards() {
-        assertOutput(0, "configuration 4: 1 shard moves\n", "leave", "g2", "g1", "g2");
+        assertChange("configuration 4: 1 shard moves\n", "leave", "g2", "g1", "g2");
         assertThat(lastReconfigureRequest().change()).isEqualTo(new Change.Leave(List.of("g2", "g1")));
         assertError(2, "There is no group 'g9'.", "leave", "g9");
         assertThat(kv.err()).contains("hint: groups: g1, g2");
@@ -171,7 +175,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
                 "'controller' is the group of the controller: it has no shards and always stays.",
                 "leave",
                 "controller");
-        assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2", "--expect", "3");
+        assertChange("configuration 4: 1 shard moves\n", "move", "1", "g2", "--expect", "3");
         assertThat(lastReconfigureRequest().change()).isEqualTo(new Change.Move(1, "g2"));
         assertThat(lastReconfigureRequest().expectedNumber()).isEqualTo(3);
         assertError(2, "There is no shard 4; shards are 0 to 3.", "move", "4", "g2");
@@ -217,10 +221,10 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     void changeResultIsPrintedInEachFormat() {
         assertOutput(
                 0, "{\"schema\":\"kvctl/move/1\",\"configuration\":4,\"moves\":1}\n", "move", "1", "g2", "-o", "json");
-        assertOutput(0, "configuration\tmoves\n4\t1\n", "leave", "g2", "-o", "tsv");
-        assertOutput(0, "4,1\n", "join", "--yes", "g3", "n2", "-o", "csv", "--no-header");
+        assertChange("configuration\tmoves\n4\t1\n", "leave", "g2", "-o", "tsv");
+        assertChange("4,1\n", "join", "--yes", "g3", "n2", "-o", "csv", "--no-header");
         cluster.controller = request -> cluster.createReconfiguredResponse(cluster.owners, "");
-        assertOutput(0, "configuration 4: nothing moves\n", "move", "1", "g1");
+        assertChange("configuration 4: nothing moves\n", "move", "1", "g1");
         assertError(2, "'move' cannot be written as raw.", "move", "1", "g2", "-o", "raw");
     }
 
@@ -295,11 +299,11 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
-    void nonInteractiveMoveWaitsForMigrationsOnlyWithWaitOption() {
+    void nonInteractiveMoveWaitsForMigrationsUnlessNoWaitIsGiven() {
         cluster.remainingMigrations.add(0, 1);
-        assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2");
+        assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2", "--no-wait");
         assertThat(cluster.remainingMigrations).as("progress was not polled").hasSize(2);
-        assertThat(kv.run("move", "1", "g2", "--wait")).isZero();
+        assertThat(kv.run("move", "1", "g2")).isZero();
         assertThat(kv.out()).isEqualTo("configuration 4: 1 shard moves\n");
         assertThat(kv.err()).matches("0 of 1 shard moved\n1 shard moved in [0-9.]+ m?s\n");
         assertThat(cluster.remainingMigrations).hasSize(1);
@@ -334,7 +338,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
             cluster.configNumber = 4;
             return new Response.Refused(Response.Code.CONFLICT, "The newest configuration is 4, not 3.", 0);
         };
-        assertOutput(0, "configuration 5: g1 gets a replica on n2.\n", "replica", "add", "g1", "n2");
+        assertChange("configuration 5: g1 gets a replica on n2.\n", "replica", "add", "g1", "n2");
         assertError(7, "The newest configuration is 4, not 3.", "replica", "add", "g1", "n2", "--expect", "3");
         assertThat(lastReconfigureRequest().expectedNumber()).isEqualTo(3);
         assertError(7, "n2 has no replica of g1.", "replica", "move", "g1", "n2", "n2");
@@ -346,7 +350,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     void moveWaitsForGroupToElectLeader() {
         cluster.groupWithoutLeader = 2;
         cluster.controller = request -> cluster.createReconfiguredResponse(new int[] {1, 2, 2, 2}, "");
-        assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2", "--yes");
+        assertChange("configuration 4: 1 shard moves\n", "move", "1", "g2", "--yes");
         assertThat(kv.run("move", "1", "g2", "--plan")).isZero();
         List<Boolean> hadLeader = new ArrayList<>();
         cluster.controller = request -> {
@@ -355,7 +359,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
                     .execute(() -> cluster.groupWithoutLeader = -1);
             return cluster.createReconfiguredResponse(new int[] {1, 2, 2, 2}, "");
         };
-        assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2");
+        assertChange("configuration 4: 1 shard moves\n", "move", "1", "g2");
         assertThat(hadLeader)
                 .as("whether the group had a leader when the change was planned and when it was submitted")
                 .containsExactly(false, true);
