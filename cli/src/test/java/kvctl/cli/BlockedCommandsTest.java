@@ -204,12 +204,16 @@ class BlockedCommandsTest {
         }
     }
 
-    @Test
-    void fullClusterIsHealthyButNotWritable() throws IOException {
-        try (SimulatedShell kvctl = start("disk all full")) {
-            kvctl.run("wait healthy").assertSuccess();
+    @ParameterizedTest
+    @ValueSource(strings = {"disk all full", "disk n2,n3 full", "migrate pause --at freeze; move 0 g2 --no-wait"})
+    void clusterThatRejectsWritesIsNotHealthy(String situation) throws IOException {
+        try (SimulatedShell kvctl = start(situation)) {
             kvctl.run("wait writable --timeout 1s").assertExitCode(ExitCode.EXPECTATION.code());
-            Stream.of("heal", "kill n1", "wait writable", "put k 2")
+            assertThat(kvctl.run("wait healthy --timeout 2s")
+                            .assertExitCode(ExitCode.EXPECTATION.code())
+                            .err())
+                    .contains("undo: ");
+            Stream.of("mend", "wait healthy", "put k 2", "kill n1", "wait writable", "put k 3")
                     .forEach(line -> kvctl.run(line).assertSuccess());
         }
     }

@@ -64,7 +64,8 @@ final class ReadTokenIT {
                 } else if (line.startsWith("lesson")) {
                     owner.run("leave", "g2", "--wait").assertSuccess(); // A lesson needs a group of three nodes.
                 } else if (line.equals("migrate cancel")) {
-                    owner.run("-e", "migrate pause", "-e", "join g4 n1 --no-wait").assertSuccess();
+                    owner.run("-e", "migrate pause", "-e", "join g4 n1 --no-wait")
+                            .assertSuccess();
                 }
                 tested.add(CommandTable.lookup(line.split(" ")).fullName());
                 KvctlRunner.CommandResult result = reader.run(("-c 127.0.0.1:" + owner.basePort() + " --token-file "

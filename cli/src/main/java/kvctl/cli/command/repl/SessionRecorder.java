@@ -258,8 +258,11 @@ final class SessionRecorder implements ReplListener {
         }
         ClusterView view = viewFuture == null ? null : awaitClusterView();
         // Right after a link is cut the cluster still looks healthy, so do not record "wait healthy" while a fault is
-        // active: on replay it might never succeed.
-        if (view != null && view.isSettled() && view.faultIds().isEmpty()) {
+        // active or a shard may be frozen: on replay it might never succeed.
+        if (view != null
+                && view.isSettled()
+                && view.faultIds().isEmpty()
+                && view.map().moves() == 0) {
             waits.add("wait healthy");
         } else if (view != null) {
             for (ShardMap.Group group : view.groups()) {

@@ -27,13 +27,12 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "wait",
         header = "Wait until the cluster reaches a state; exit with 10 if that takes longer than --timeout.",
-        description =
-                "%nwritable: every shard accepts writes. healthy: every node responds, and every group has a leader "
-                        + "that all its replicas follow; writes may still fail. "
-                        + "leader:GROUP: the group has a leader; GROUP is its name or the number of one of its shards. "
-                        + "leader-of:KEY: the group that stores the key has a leader. ready:NODE: the node responds, knows "
-                        + "the leaders of its groups and has caught up with them. migrated: no shard and no replica is "
-                        + "moving. The default --timeout is 30s. The command fails at once if waiting can't help.",
+        description = "%nwritable: every shard accepts writes. healthy: in addition, every node responds, and every "
+                + "group has a leader that all its replicas follow. "
+                + "leader:GROUP: the group has a leader; GROUP is its name or the number of one of its shards. "
+                + "leader-of:KEY: the group that stores the key has a leader. ready:NODE: the node responds, knows "
+                + "the leaders of its groups and has caught up with them. migrated: no shard and no replica is "
+                + "moving. The default --timeout is 30s. The command fails at once if waiting can't help.",
         footer = {
             "  Wait until every shard accepts writes:",
             "    kvctl wait writable",
@@ -105,10 +104,7 @@ public final class WaitCommand implements Callable<Integer> {
             if (state.equals(MIGRATED)) {
                 return describePendingMigrations();
             } else if (state.equals(WRITABLE)) {
-                Diagnosis diagnosis = shell.connection().diagnose();
-                return diagnosis.isWritable()
-                        ? null
-                        : shell.output().describe(diagnosis).availability();
+                return describeFailingWrites(shell.connection().diagnose());
             } else if (state.startsWith(READY_PREFIX)) {
                 return findNodeNotReadyReason(state.substring(READY_PREFIX.length()));
             }
@@ -117,6 +113,8 @@ public final class WaitCommand implements Callable<Integer> {
             String reason = state.equals(HEALTHY) ? view.unhealthyReason() : describeMissingLeader(view, state);
             if (reason != null) {
                 failIfWaitingCannotSucceed(view);
+            } else if (state.equals(HEALTHY)) {
+                return describeFailingWrites(shell.connection().diagnose(view));
             }
             return reason;
         } catch (KvException | UserException e) {
@@ -126,6 +124,12 @@ public final class WaitCommand implements Callable<Integer> {
             }
             return e.getMessage();
         }
+    }
+
+    private @Nullable String describeFailingWrites(Diagnosis diagnosis) {
+        return diagnosis.isWritable()
+                ? null
+                : shell.output().describe(diagnosis).availability();
     }
 
     /**
@@ -168,7 +172,10 @@ public final class WaitCommand implements Callable<Integer> {
         ShardMap map = obstacles.diagnosis().servingMap();
         return switch (state) {
             case WRITABLE -> obstacles.ofWrites();
-            case HEALTHY -> obstacles.ofNodes(id -> true);
+            case HEALTHY -> {
+                List<Cause> causes = obstacles.ofNodes(id -> true);
+                yield causes.isEmpty() ? obstacles.ofWrites() : causes;
+            }
             case MIGRATED -> obstacles.ofMoves();
             default ->
                 state.startsWith(READY_PREFIX)

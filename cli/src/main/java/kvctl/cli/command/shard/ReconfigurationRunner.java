@@ -308,7 +308,9 @@ final class ReconfigurationRunner {
         } else if (moves > 0) {
             awaitMoves(
                     shell,
-                    () -> printCompletion(shell, formatShardCount(moves) + " moved in "
+                    () -> printCompletion(
+                            shell,
+                            formatShardCount(moves) + " moved in "
                                     + new MigrationProgress(shell, result).displayUntilComplete()));
         }
         return 0;

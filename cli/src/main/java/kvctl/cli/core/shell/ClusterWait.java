@@ -183,7 +183,8 @@ public final class ClusterWait {
     /** Shows a line of progress, which replaces the announcement and, on a terminal, the previous line. */
     public synchronized void showProgress(String line) {
         needsAnnouncement = false;
-        if (!line.equals(progress) && (display.canRedraw() || !shell.settings().outputFormat().isJson())) {
+        if (!line.equals(progress)
+                && (display.canRedraw() || !shell.settings().outputFormat().isJson())) {
             progress = line;
             int width = shell.console().width();
             display.update(

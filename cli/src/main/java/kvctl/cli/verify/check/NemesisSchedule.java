@@ -323,7 +323,9 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs, List<FaultTyp
             case CLOG -> "clog " + node + ">all";
             case DISK -> "disk " + node + " slow " + (5 + random.nextInt(96)) + "ms";
             case CLOCK -> "clock " + node + " " + randomClockFault(random);
-            case MOVE -> "move " + random.nextInt(layout.shards()) + " " + pickRandomName(layout.groups(), random) + " --no-wait";
+            case MOVE ->
+                "move " + random.nextInt(layout.shards()) + " " + pickRandomName(layout.groups(), random)
+                        + " --no-wait";
         };
     }
 

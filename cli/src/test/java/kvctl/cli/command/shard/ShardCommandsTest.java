@@ -44,16 +44,8 @@ final class ShardCommandsTest extends FakeNodeTestBase {
 
     @Test
     void joinParsesGroupsAndNodesFromArguments() {
-        assertChange("configuration 4: 1 shard moves\n",
-                "join",
-                "--yes",
-                "g3",
-                "solo",
-                "n2",
-                "g4",
-                "n2",
-                "--weight",
-                "2");
+        assertChange(
+                "configuration 4: 1 shard moves\n", "join", "--yes", "g3", "solo", "n2", "g4", "n2", "--weight", "2");
         Request.Reconfigure change = lastReconfigureRequest();
         assertThat(change.change())
                 .isEqualTo(new Change.Join(List.of(
