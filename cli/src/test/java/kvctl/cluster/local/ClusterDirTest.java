@@ -177,7 +177,7 @@ class ClusterDirTest {
     }
 
     @Test
-    void currentClusterIsTheRunningOneOrElseTheLastStarted() throws IOException {
+    void lastStartedClusterIsCurrentIfNoneWasSelected() throws IOException {
         assertThat(ClusterDir.current(temp)).isEmpty();
         ClusterDir early = ClusterDir.of(temp, "early");
         ClusterDir late = ClusterDir.of(temp, "late");
@@ -187,38 +187,7 @@ class ClusterDirTest {
         assertThat(ClusterDir.current(temp)).contains(late);
 
         early.write("n1", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
-        assertThat(ClusterDir.current(temp)).contains(early);
-
-        late.write("n1", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
-        assertThat(ClusterDir.current(temp)).contains(late);
-    }
-
-    /** If killing all nodes changed the current cluster, the next write would go to a different cluster. */
-    @Test
-    void clusterWithKilledNodesStaysCurrentUntilBroughtDown() throws IOException {
-        ClusterDir early = ClusterDir.of(temp, "early");
-        ClusterDir late = ClusterDir.of(temp, "late");
-        early.write(createEndpoints(1, "n1"));
-        early.write("n1", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
-        late.write(createEndpoints(2, "n1"));
-        late.write(Launch.PLAIN);
-        String born = ProcessRef.self().born();
-        late.write(
-                "n1",
-                new NodeRun(new ProcessRef(999_999_999, ProcessRef.self().startMs(), born), NodeRun.State.KILLED, 0));
-        assertThat(ClusterDir.current(temp)).contains(late);
-        late.write(
-                "n1",
-                new NodeRun(
-                        new ProcessRef(999_999_999, 1, ProcFileSystem.IS_AVAILABLE ? "earlier-boot/1" : ""),
-                        NodeRun.State.KILLED,
-                        0));
-        assertThat(ClusterDir.current(temp)).contains(early);
-        late.write(
-                "n1",
-                new NodeRun(new ProcessRef(999_999_999, ProcessRef.self().startMs(), born), NodeRun.State.KILLED, 0));
-        late.forgetLaunch();
-        assertThat(ClusterDir.current(temp)).contains(early);
+        assertThat(ClusterDir.current(temp)).as("although only the other one runs").contains(late);
     }
 
     @Test
@@ -230,11 +199,24 @@ class ClusterDirTest {
         late.write("n1", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
         early.choose();
         assertThat(ClusterDir.current(temp)).contains(early);
-        early.delete();
-        assertThat(ClusterDir.current(temp)).contains(late);
-        early.write(createEndpoints(1, "n1"));
         ClusterDir.chooseNone(temp);
         assertThat(ClusterDir.current(temp)).contains(late);
+    }
+
+    @Test
+    void noClusterSucceedsTheCurrentOneWhenItIsPurged() throws IOException {
+        ClusterDir real = ClusterDir.of(temp, "real");
+        real.write(createEndpoints(1, "n1"));
+        ClusterDir.of(temp, "scratch").write(createEndpoints(2, "n1"));
+
+        runCommand("cluster", "down", "scratch", "--purge", "--yes");
+
+        assertThat(ClusterDir.current(temp)).isEmpty();
+        for (String line : List.of("put a 1", "cluster down --purge --yes")) {
+            assertThat(runCommand(line.split(" ")))
+                    .isEqualTo("There is no current cluster.\nhint: kvctl cluster use NAME selects one; clusters here: real\n");
+        }
+        assertThat(real.exists()).isTrue();
     }
 
     /**
@@ -278,7 +260,7 @@ class ClusterDirTest {
                         0));
         assertThat(runCommand("get", "a")).isEqualTo("No cluster 'lab' is running here.\nhint: kvctl cluster up lab\n");
         ClusterDir.of(temp, "old").write(createEndpoints(1, "n1"));
-        assertThat(runCommand("get", "a")).endsWith("hint: kvctl cluster up lab; other clusters here: old\n");
+        assertThat(runCommand("get", "a")).contains("hint: kvctl cluster up lab; other clusters here: old\n", "kvctl cluster use NAME");
         assertThat(runCommand("cluster", "up", "lob"))
                 .startsWith("There is no cluster 'lob' here, only lab, old.\nhint: ")
                 .contains("-f FILE");

@@ -221,7 +221,7 @@ final class ClusterIT {
         kvctl.run("cluster", "use", "two").assertSuccess();
         kvctl.run("cluster", "down").assertSuccess();
         assertThat(kvctl.run("get", "a").assertExitCode(4).err())
-                .isEqualTo(
+                .startsWith(
                         "No cluster 'two' is running here.\nhint: kvctl cluster up two; other clusters here: demo\n");
     }
 

@@ -125,39 +125,48 @@ public record ClusterDir(Path root) {
     }
 
     /**
-     * Returns the cluster that commands use when no cluster is named. This is the cluster selected with
-     * {@link #choose}, if any. Otherwise it is the most recently started cluster that has not been brought down, even
-     * if all of its nodes were killed. If all clusters are down, it is the most recently started one.
+     * Returns the cluster that commands use when no cluster is named. This is the one selected with {@link #choose},
+     * whether or not it is running. If none was ever selected, it is the most recently started one.
      *
-     * @return the current cluster, or empty if there are no clusters
+     * @return empty if there are no clusters, or if the selected one has been deleted
      */
     public static Optional<ClusterDir> current(Path home) {
-        List<ClusterDir> existing = listExistingClusters(home);
-        String selectedName = readSelectedClusterName(home);
-        for (ClusterDir dir : existing) {
-            if (dir.name().equals(selectedName)) {
-                return Optional.of(dir);
+        String name;
+        try {
+            name = new String(Files.readAllBytes(home.resolve(CURRENT_CLUSTER_FILE)), StandardCharsets.UTF_8).strip();
+        } catch (IOException e) {
+            List<ClusterDir> existing = listExistingClusters(home);
+            if (existing.isEmpty() || e instanceof NoSuchFileException) {
+                return existing.stream().max(Comparator.comparingLong(dir -> dir.endpoints().startedMs()));
             }
+            throw new UncheckedIOException(e);
         }
-        List<ClusterDir> running =
-                existing.stream().filter(ClusterDir::isLaunchedOrRunning).toList();
-        return (running.isEmpty() ? existing : running)
-                .stream().max(Comparator.comparingLong(dir -> dir.endpoints().startedMs()));
+        ClusterDir dir = name.matches(NAME_PATTERN) ? new ClusterDir(clustersDir(home).resolve(name)) : null;
+        return dir != null && dir.exists() ? Optional.of(dir) : Optional.empty();
+    }
+
+    /**
+     * Selects the current cluster explicitly if none was ever selected, so that it stays current when another cluster
+     * gets a later start time, and so that no other one succeeds it when it is deleted.
+     */
+    @Internal
+    public static void recordCurrent(Path home) {
+        try {
+            Optional<ClusterDir> current =
+                    Files.notExists(home.resolve(CURRENT_CLUSTER_FILE)) ? current(home) : Optional.empty();
+            if (current.isPresent()) {
+                current.get().choose();
+            }
+        } catch (IOException | UncheckedIOException e) {
+            // A full disk or a corrupt cluster must not prevent the command that stops or deletes a cluster.
+        }
     }
 
     private static List<ClusterDir> listExistingClusters(Path home) {
         return all(home).stream().filter(ClusterDir::exists).toList();
     }
 
-    private static String readSelectedClusterName(Path home) {
-        try {
-            return Files.readString(home.resolve(CURRENT_CLUSTER_FILE)).strip();
-        } catch (IOException e) {
-            return ""; // A read failure usually means that no cluster was selected.
-        }
-    }
-
-    /** Selects this cluster as the current cluster until another one is selected or started. */
+    /** Selects this cluster as the current cluster until another one is selected. */
     public void choose() throws IOException {
         writeAtomically(home().resolve(CURRENT_CLUSTER_FILE), (name() + "\n").getBytes(StandardCharsets.US_ASCII));
     }
@@ -248,11 +257,18 @@ public record ClusterDir(Path root) {
      * Creates the error for a cluster that is not running on this machine. If the cluster exists, the hint shows how to
      * start that cluster with its data rather than a new one.
      *
-     * @param name the name of the cluster, or null if there are no clusters at all
+     * @param name the name of the cluster, or null if there is no current cluster
      */
     public static UserException noneRuns(Path home, @Nullable String name, @Nullable Throwable cause) {
         List<String> others = new ArrayList<>(
                 listExistingClusters(home).stream().map(ClusterDir::name).toList());
+        if (name == null && !others.isEmpty()) {
+            return new UserException(
+                    ExitCode.UNREACHABLE,
+                    "There is no current cluster.",
+                    "kvctl cluster use NAME selects one; clusters here: " + String.join(", ", others),
+                    cause);
+        }
         boolean isKnown = others.remove(name);
         Optional<ForeignLaunch> foreign = isKnown ? ForeignLaunch.find(of(home, name)) : Optional.empty();
         if (foreign.isPresent()) {
@@ -263,9 +279,8 @@ public record ClusterDir(Path root) {
             return lostMajority;
         }
         String start = "kvctl cluster up" + (name == null ? "" : isKnown ? " " + name : " --name " + name);
+        boolean isCurrent = isKnown && current(home).equals(Optional.of(of(home, name)));
         if (isKnown && of(home, name).isLaunchedOrRunning()) {
-            boolean isCurrent =
-                    current(home).filter(dir -> dir.name().equals(name)).isPresent();
             // The cluster was not brought down; its nodes were only killed.
             start = "kvctl " + (isCurrent ? "" : "-c " + name + " ") + "start all";
         }
@@ -274,7 +289,8 @@ public record ClusterDir(Path root) {
                 name == null ? "No cluster is running here." : "No cluster '" + name + "' is running here.",
                 start
                         + (isKnown || name == null ? "" : " starts a new one")
-                        + (others.isEmpty() ? "" : "; other clusters here: " + String.join(", ", others)),
+                        + (others.isEmpty() ? "" : "; other clusters here: " + String.join(", ", others))
+                        + (isCurrent && !others.isEmpty() ? "\nkvctl cluster use NAME selects one of them" : ""),
                 cause);
     }
 

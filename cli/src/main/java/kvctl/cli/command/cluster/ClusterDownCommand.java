@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.LocalNodeProcesses;
@@ -90,7 +89,6 @@ public final class ClusterDownCommand implements Callable<Integer> {
         if (purge && !yes && !dirs.isEmpty()) {
             confirmPurge(dirs);
         }
-        Optional<ClusterDir> before = CurrentCluster.resolve(shell);
         int code = 0;
         try (RowWriter rows = shell.output()
                 .openRowWriter(
@@ -121,7 +119,9 @@ public final class ClusterDownCommand implements Callable<Integer> {
                     .printInfo(
                             "The data is kept. kvctl cluster up " + dirs.get(0).name() + " starts the cluster again.");
         }
-        CurrentCluster.reportChange(shell, before, CurrentCluster.resolve(shell));
+        if (purge && ClusterDir.all(home).isEmpty()) {
+            ClusterDir.chooseNone(home);
+        }
         buildCdsArchives(shell);
         return code;
     }

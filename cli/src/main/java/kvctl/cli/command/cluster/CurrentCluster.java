@@ -37,17 +37,13 @@ final class CurrentCluster {
     /** Selects a cluster that was already running. */
     static void selectRunning(Shell shell, ClusterDir dir) throws IOException {
         Optional<ClusterDir> before = resolve(shell);
-        Path home = KvctlHome.locate(shell.console().env());
         selectStarted(shell, dir);
-        if (!ClusterDir.current(home).equals(Optional.of(dir))) {
-            dir.choose();
-        }
         finishSelection(shell, before, dir);
     }
 
-    /** Selects the most recently started cluster for this machine, and for the REPL or the script. */
+    /** Selects a cluster for this machine, and for the REPL or the script. */
     static void selectStarted(Shell shell, ClusterDir dir) throws IOException {
-        ClusterDir.chooseNone(KvctlHome.locate(shell.console().env()));
+        dir.choose();
         shell.selection().pin(dir);
         if (shell.session().isRepl()) {
             shell.session().setBaseSettings(shell.session().baseSettings().withCluster(dir.name()));
@@ -64,7 +60,7 @@ final class CurrentCluster {
      * Tells the user if the current cluster has changed and how to switch back, because their next write may be
      * intended for the previous cluster.
      */
-    static void reportChange(Shell shell, Optional<ClusterDir> before, Optional<ClusterDir> now) {
+    private static void reportChange(Shell shell, Optional<ClusterDir> before, Optional<ClusterDir> now) {
         if (now.isEmpty()
                 || before.isEmpty()
                 || now.equals(before)
@@ -73,9 +69,7 @@ final class CurrentCluster {
         }
         String old = before.get().name();
         String message = "Commands without -c now go to '" + now.get().name() + "'";
-        if (!before.get().exists()) {
-            shell.output().printInfo(message + ".");
-        } else if (before.get().running()) {
+        if (before.get().running()) {
             shell.output()
                     .printInfo(message + ", no longer to '" + old + "'; kvctl cluster use " + old + " switches back.");
         } else {

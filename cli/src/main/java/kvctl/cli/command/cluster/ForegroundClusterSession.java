@@ -3,7 +3,6 @@ package kvctl.cli.command.cluster;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.OptionalInt;
 import kvctl.cli.command.launch.ClusterStartPlan;
 import kvctl.cli.core.shell.CommandRunner;
@@ -118,7 +117,6 @@ final class ForegroundClusterSession {
         }
         manager.stopProgramHost();
         plan.dir().forgetLaunch();
-        CurrentCluster.reportChange(shell, Optional.of(plan.dir()), CurrentCluster.resolve(shell));
     }
 
     private void awaitProcessExits() {

@@ -118,6 +118,7 @@ public final class ClusterLock implements AutoCloseable {
         }
         try {
             ForeignLaunch.requireAbsent(dir);
+            ClusterDir.recordCurrent(KvctlHome.locate(shell.console().env()));
             finishInterruptedRestore(shell, dir);
             return action.run();
         } finally {

@@ -1,6 +1,5 @@
 package kvctl.cli.core.shell;
 
-import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.InvalidPathException;
@@ -124,25 +123,10 @@ public record Target(
         return dir == null ? Credentials.NONE : dir.credentials(dir.endpoints(), admin);
     }
 
-    /**
-     * Returns the name of the current local cluster, or null if there is none. If only one exists, it is chosen without
-     * inspecting its processes.
-     */
+    /** Returns the name of the current local cluster, or null if there is none. */
     static @Nullable String findDefaultClusterName(Path home) {
-        File[] dirs = home.resolve("clusters").toFile().listFiles();
-        ClusterDir only = null;
-        int count = 0;
-        for (File each : dirs == null ? new File[0] : dirs) {
-            ClusterDir dir = new ClusterDir(each.toPath());
-            if (dir.exists()) {
-                only = dir;
-                count++;
-            }
-        }
-        if (count > 1) {
-            only = ClusterDir.current(home).orElse(only);
-        }
-        return only == null ? null : only.name();
+        ClusterDir current = ClusterDir.current(home).orElse(null);
+        return current == null ? null : current.name();
     }
 
     /** Returns whether this is a local cluster with no running process. */
