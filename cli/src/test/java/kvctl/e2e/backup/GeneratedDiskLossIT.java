@@ -193,7 +193,9 @@ final class GeneratedDiskLossIT {
         for (String node : emptied) {
             ClusterDir.deleteTree(dir.dataDir(node).getParent());
         }
-        if (!emptied.isEmpty()) {
+        // kvctl starts no node if all of them have lost their data directories.
+        int withoutDirectory = emptied.size() + plan.findNodes(Fate.LOSES_DATA_DIRECTORY).size();
+        if (!emptied.isEmpty() && withoutDirectory < plan.fates().size()) {
             run("start --wait 0 " + String.join(" ", emptied));
             for (String node : emptied) {
                 await().atMost(Duration.ofMinutes(1))

@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.NodeRun;
 import kvctl.e2e.KvctlRunner;
 import kvctl.e2e.KvctlRunner.CommandResult;
@@ -184,6 +185,44 @@ final class NamesakeClusterIT {
             assertThat(kvctl.clusterDir("demo").run("n1").orElseThrow().changes())
                     .extracting(NodeRun.Change::state)
                     .endsWith(NodeRun.State.KILLED, NodeRun.State.RUNNING, NodeRun.State.STOPPED);
+        } finally {
+            kvctl.cleanUp();
+        }
+    }
+
+    @Test
+    void noCommandStartsAClusterEmptyOrChangesTheCurrentOne() throws Exception {
+        KvctlRunner kvctl = new KvctlRunner(directory.resolve("own"));
+        try {
+            createStoppedCluster(kvctl);
+            ClusterDir demo = kvctl.clusterDir("demo");
+            ClusterDir current = kvctl.clusterDir("current");
+            current.write(new Endpoints("current", 1, 1, "", "", List.of()));
+            List<String> lines = new ArrayList<>(List.of("restart all --at-once", "cluster restart --at-once"));
+            lines.addAll(commandLines());
+            lines.removeIf(line -> line.startsWith("lock ") || line.startsWith("cluster use"));
+            for (String line : lines) {
+                ClusterDir.deleteTree(demo.root().resolve("nodes"));
+                current.choose();
+
+                CommandResult result =
+                        kvctl.run(("-c demo --timeout 1s " + line.replace("DIR", directory.toString())).split(" "));
+
+                assertThat(ClusterDir.current(directory.resolve("own"))).as(line).contains(current);
+                assertThat(demo.running()).as("%s: %s", line, result.err()).isEqualTo(line.startsWith("checkpoint restore"));
+                if (demo.running()) {
+                    kvctl.run("cluster", "down", "demo").assertSuccess();
+                }
+            }
+
+            demo.forgetRun("n1"); // As 'cluster clean' does after a reboot.
+            Files.createDirectories(demo.dataDir("n1")); // An empty mount point.
+            assertThat(kvctl.run("cluster", "up", "demo", "-d").assertExitCode(8).err())
+                    .contains("would start empty", "cluster recover --backup FILE", "cluster down demo --purge");
+            kvctl.run("-c", "demo", "cluster", "recover", "--yes", "--backup", directory + "/own.backup")
+                    .assertSuccess();
+            assertThat(kvctl.run("-c", "demo", "get", "city").assertSuccess().out()).contains("Delhi");
+            assertThat(ClusterDir.current(directory.resolve("own"))).contains(current);
         } finally {
             kvctl.cleanUp();
         }

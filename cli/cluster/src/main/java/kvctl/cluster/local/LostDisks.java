@@ -14,12 +14,54 @@ import org.jspecify.annotations.Nullable;
 public final class LostDisks {
     private LostDisks() {}
 
-    /** Returns whether a node has run before, and its data directory or its whole directory is gone. */
+    /** Returns whether a node has run before, and its data directory or its whole directory is gone or empty. */
     public static boolean hasLostData(ClusterDir dir, String node) {
         return NodeFiles.hasLostData(dir.dataDir(node))
-                || (Files.notExists(dir.nodeDir(node))
-                        && Files.exists(dir.runFile(node))
-                        && !ProgramHostDir.existsIn(dir));
+                || (hasNoFiles(dir, node) && Files.exists(dir.runFile(node)) && !ProgramHostDir.existsIn(dir));
+    }
+
+    /** Returns whether a node has neither data nor the log directory, which is created before its first process. */
+    private static boolean hasNoFiles(ClusterDir dir, String node) {
+        return NodeFiles.isDataMissing(dir.dataDir(node)) && Files.notExists(dir.logDir(node));
+    }
+
+    /**
+     * Refuses to start nodes of an existing cluster if all its initial nodes have lost their data. They could not tell
+     * this from their first start, and would form a new, empty cluster.
+     *
+     * @param starting the nodes that are about to be started or restarted
+     */
+    public static void requireSurvivor(ClusterDir dir, Topology topology, List<Topology.Node> starting) {
+        if (topology.isInMemory() || topology.program() != null) {
+            return;
+        }
+        List<String> initial = topology.present().stream()
+                .filter(node -> !node.added())
+                .map(Topology.Node::name)
+                .toList();
+        List<String> names = starting.stream().map(Topology.Node::name).toList();
+        for (String node : initial) {
+            boolean isLost = NodeFiles.hasLostData(dir.dataDir(node)) || hasNoFiles(dir, node);
+            if (!isLost || (!names.contains(node) && dir.state(node).alive())) {
+                return;
+            }
+        }
+        // An added node joins the cluster that exists, as does any node once an initial one has been removed.
+        boolean canBootstrap = topology.nodes().stream().noneMatch(node -> node.removed() && !node.added());
+        if (canBootstrap && initial.stream().anyMatch(names::contains)) {
+            throw new UserException(
+                    ExitCode.CONFIG,
+                    describeLoss(initial) + ", so cluster '" + dir.name() + "' would start empty. No node was started.",
+                    "if the data was moved or is not mounted, put it back in " + dir.root().resolve("nodes")
+                            + ". Otherwise this rebuilds the cluster from a backup:\n  kvctl -c " + dir.name()
+                            + " cluster recover --backup FILE\nor this deletes it, so that you can start again empty:\n"
+                            + "  kvctl cluster down " + dir.name() + " --purge");
+        }
+    }
+
+    private static String describeLoss(List<String> nodes) {
+        return String.join(", ", nodes)
+                + (nodes.size() == 1 ? " has lost its data directory" : " have lost their data directories");
     }
 
     /**
@@ -50,8 +92,7 @@ public final class LostDisks {
         }
         return new UserException(
                 code,
-                String.join(", ", lost)
-                        + (lost.size() == 1 ? " has lost its data directory" : " have lost their data directories")
+                describeLoss(lost)
                         + ", so cluster '" + dir.name() + "' has a group without a majority.",
                 "move the data back if it was only moved. Otherwise this recovers the remaining data:\n  kvctl -c "
                         + dir.name() + " cluster recover");

@@ -18,6 +18,7 @@ import kvctl.client.Credentials;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.LocalNodeVerifier;
+import kvctl.cluster.local.LostDisks;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.view.Survey;
@@ -106,7 +107,7 @@ public final class LocalNodes implements AutoCloseable {
         LocalNodes nodes = new LocalNodes(Files.createTempDirectory(TEMP_DIR_PREFIX), topology);
         try {
             nodes.initialize();
-            nodes.start(nodes.names());
+            nodes.runStartup(startup -> nodes.launch(startup, nodes.names()));
             return nodes;
         } catch (IOException | RuntimeException e) {
             nodes.close();
@@ -126,6 +127,7 @@ public final class LocalNodes implements AutoCloseable {
 
     /** Starts nodes that are down and waits until they follow their leaders, or cannot because of a fault. */
     public void start(List<String> nodes) {
+        requireSurvivor(nodes);
         runStartup(startup -> launch(startup, nodes));
     }
 
@@ -135,6 +137,7 @@ public final class LocalNodes implements AutoCloseable {
      * @param onResponding called for each node once it responds, and before the next node is launched
      */
     public void startSequentially(List<String> nodes, Consumer<String> onResponding) {
+        requireSurvivor(nodes);
         runStartup(startup -> {
             for (String node : nodes) {
                 launch(startup, List.of(node));
@@ -142,6 +145,11 @@ public final class LocalNodes implements AutoCloseable {
                 onResponding.accept(node);
             }
         });
+    }
+
+    private void requireSurvivor(List<String> nodes) {
+        requireOpen();
+        LostDisks.requireSurvivor(dir, topology, nodes.stream().map(topology::node).toList());
     }
 
     private interface LaunchAction {

@@ -14,6 +14,7 @@ import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.InitialTopologyFactory;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.LocalNodeVerifier;
+import kvctl.cluster.local.LostDisks;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeLauncher;
@@ -90,6 +91,7 @@ public record LocalNodeProcesses(Shell shell, ClusterDir dir, Topology topology)
         }
         Launch launch = dir.launch().map(Launch::now).orElse(Launch.PLAIN);
         ClusterStartPlan.checkPortsAndDataDirsAvailable(dir, topology, nodes, launch);
+        LostDisks.requireSurvivor(dir, topology, nodes);
         Topology current = resetStoppedInMemoryCluster(
                 shell,
                 dir,
@@ -131,11 +133,13 @@ public record LocalNodeProcesses(Shell shell, ClusterDir dir, Topology topology)
 
     /**
      * Gracefully stops those of the given nodes that are running, runs {@code whileStopped}, and then starts all the
-     * given nodes together. No node is stopped if the certificate or the tokens of one are unusable.
+     * given nodes together. No node is stopped if the certificate or the tokens of one are unusable, or if the
+     * cluster would come back empty.
      */
     @Override
     public void restart(List<Topology.Node> nodes, WhileStoppedAction whileStopped, long waitMs) throws IOException {
         NodeSecurityCheck.run(dir, topology, nodes);
+        LostDisks.requireSurvivor(dir, topology, nodes);
         stop(new NodeProcessManager(dir).filterAlive(nodeNames(nodes)));
         if (nodes.size() == topology.present().size()) {
             // The user may have replaced their external program, so stop the process that hosts it and discard the
