@@ -102,13 +102,17 @@ public final class StoredTopology {
 
     /** Returns the user's topology file, or null if none is recorded or it no longer exists. */
     public static @Nullable Source readSource(ClusterDir dir) {
+        Source source = readLastSource(dir);
+        return source != null && Files.isRegularFile(source.file()) ? source : null;
+    }
+
+    /** Returns the user's topology file even if it has been moved or deleted, or null if none is recorded. */
+    public static @Nullable Source readLastSource(ClusterDir dir) {
         try {
             String[] lines = Files.readString(dir.sourceFileRecord()).split("\n", 2);
             // A path such as /dev/stdin means something else in each process.
-            boolean exists = lines.length == 2
-                    && !PlatformFiles.isDescriptorPath(lines[1])
-                    && Files.isRegularFile(Path.of(lines[1]));
-            return exists ? new Source(Path.of(lines[1]), lines[0]) : null;
+            boolean hasPath = lines.length == 2 && !PlatformFiles.isDescriptorPath(lines[1]);
+            return hasPath ? new Source(Path.of(lines[1]), lines[0]) : null;
         } catch (IOException | InvalidPathException e) {
             return null;
         }

@@ -8,6 +8,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.certs.NodeCertificates;
 import kvctl.cli.command.launch.BasePort;
+import kvctl.cli.command.launch.ClusterAdoption;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.ClusterStartPlan;
 import kvctl.cli.command.launch.LocalNodeProcesses;
@@ -39,7 +40,6 @@ import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
-import kvctl.node.topology.TopologyException;
 import kvctl.node.topology.TopologyFile;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
@@ -105,7 +105,8 @@ public final class ClusterUpCommand implements Callable<Integer> {
     @Option(
             names = "--name",
             paramLabel = "NAME",
-            description = "The name for a new cluster; it overrides the one in the file.")
+            description = "The name of the cluster; it overrides the one in the file. A file needs it once to use a"
+ + " cluster that was started from another directory.")
     private @Nullable String name;
 
     @Option(
@@ -157,7 +158,8 @@ public final class ClusterUpCommand implements Callable<Integer> {
             description = "An extra argument for the JVM of each node; can be repeated.")
     private @Nullable List<String> jvmArgs;
 
-    @Option(names = "--insecure", description = "Accept connections from other machines even without TLS and tokens.")
+    @Option(names = "--insecure", description = "Accept connections from other machines even without TLS and tokens, and let FILE turn off"
+ + " those of an existing cluster.")
     private boolean insecure;
 
     /** The content of {@link #file}. */
@@ -183,13 +185,15 @@ public final class ClusterUpCommand implements Callable<Integer> {
             throw UserException.usage("--apply needs the topology: -f FILE.", null);
         }
         source = file == null ? null : TopologyFiles.read(shell, file);
-        warnIfFileAdoptsCluster(home);
-        TopologyDiff diff =
-                file == null ? null : TopologyDiff.compute(home, source, requestedClusterName(home), basePort, apply);
+        String clusterName = requestedClusterName(home);
+        if (source != null && !insecure) {
+            ClusterAdoption.requireSameProtection(ClusterDir.of(home, clusterName), source);
+        }
+        TopologyDiff diff = file == null ? null : TopologyDiff.compute(home, source, clusterName, basePort, apply);
         if (diff != null) {
             return printOrApplyTopologyDiff(diff, waitMs);
         }
-        ClusterStartPlan plan = createPlan(home, requestedClusterName(home));
+        ClusterStartPlan plan = createPlan(home, clusterName);
         if (apply) {
             throw new UserException(
                     ExitCode.UNREACHABLE,
@@ -202,29 +206,6 @@ public final class ClusterUpCommand implements Callable<Integer> {
         plan.topology().warnings().forEach(shell.output()::printInfo);
         try (PortReservation ports = new PortReservation()) {
             return dryRun ? printPlan(reservePorts(home, plan, ports)) : start(home, plan, ports, waitMs);
-        }
-    }
-
-    /** Warns if the file names a cluster whose last file is in another directory, as two projects' cluster.yaml would. */
-    private void warnIfFileAdoptsCluster(Path home) throws IOException {
-        if (file == null || existingName != null || name != null || source.isPipe()) {
-            return;
-        }
-        ClusterDir dir;
-        try {
-            dir = ClusterDir.of(home, source.parse().cluster());
-        } catch (TopologyException e) {
-            throw TopologyFiles.toConfigError(e);
-        }
-        StoredTopology.Source earlier = StoredTopology.readSource(dir);
-        if (earlier != null
-                && !earlier.file()
-                        .toRealPath()
-                        .getParent()
-                        .equals(file.toRealPath().getParent())) {
-            shell.output()
-                    .printWarning("Cluster '" + dir.name() + "' already exists, with the data that it got under "
-                            + earlier.file() + ". To start a separate cluster, add --name NAME and --base-port auto.");
         }
     }
 
@@ -350,7 +331,7 @@ public final class ClusterUpCommand implements Callable<Integer> {
         }
         shell.session().setApplyingTopology(true);
         try {
-            int code = diff.apply(shell, commands, waitMs);
+            int code = diff.apply(shell, commands, waitMs, BasePort.setsNodePorts(source));
             if (code == 0) {
                 CurrentCluster.selectRunning(shell, diff.dir());
                 reportPlacement(
@@ -414,8 +395,8 @@ public final class ClusterUpCommand implements Callable<Integer> {
     }
 
     /**
-     * Returns the name of the cluster to start, or null if none was named. The name then comes from the topology file,
-     * or is that of the current cluster if no topology option was given, or else is the default.
+     * Returns the name of the cluster to start: the given one, that of the topology file, or that of the current
+     * cluster if no topology option was given. Returns null for the default name.
      */
     private @Nullable String requestedClusterName(Path home) {
         if (existingName != null && name != null) {
@@ -427,7 +408,10 @@ public final class ClusterUpCommand implements Callable<Integer> {
                     ? existingName
                     : ClusterDir.known(home, existingName).name();
         }
-        if (name != null || file != null || programOptions.toProgram(0) != null) {
+        if (name == null && source != null) {
+            return ClusterAdoption.findClusterName(home, source);
+        }
+        if (name != null || programOptions.toProgram(0) != null) {
             return name;
         }
         boolean hasTopologyOptions = nodes != null || groups != null || basePort != null;
@@ -535,7 +519,9 @@ public final class ClusterUpCommand implements Callable<Integer> {
                 .launch()
                 .map(existingName -> existingName.launcher().isEmpty())
                 .orElse(false);
-        if (allAlive && detach && detached && plan.matchesStoredTopology()) {
+        boolean hasSameJvmArgs = jvmArgs == null
+                || plan.dir().launch().map(Launch::jvmArgs).equals(Optional.of(jvmArgs));
+        if (allAlive && detach && detached && hasSameJvmArgs && plan.matchesStoredTopology()) {
             String restartHint = plan.topology().program() == null ? "" : " kvctl restart all restarts its program.";
             shell.output().printInfo("Cluster '" + plan.dir().name() + "' is already running." + restartHint);
             return true;

@@ -14,6 +14,7 @@ import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ForeignLaunch;
 import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.LostDisks;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.DiscoveredNodeProcess;
@@ -117,6 +118,9 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
             if (existing && topology.program() != null && stored.program() != null && !hasData(dir, stored)) {
                 // The cluster has no data, so its set of nodes can change without losing anything.
                 return new ClusterStartPlan(dir, topology, true);
+            }
+            if (existing && request.program() != null && request.name() == null) {
+                ClusterAdoption.requireSameProgramDirectory(dir, stored.program(), request.program());
             }
             if (existing && !hasSameDataLayout(topology, stored) && !isAlreadyApplied(dir, topology)) {
                 throw new TopologyMismatch(home, dir, stored, topology).toException(request);
@@ -273,13 +277,16 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      *
      * @param file the topology file that the command was given, which hints name, or null
      * @param portHint the hint for a port that is in use
-     * @throws UserException if a node could not listen on its address, its certificate or tokens are unusable, or
-     *     another process is using its data directory
+     * @throws UserException if a node could not listen on its address, its certificate or tokens are unusable,
+     *     another process is using its data directory, or the data of all nodes is gone
      */
     public void checkPortsAndDataDirsAvailable(Launch launch, @Nullable Path file, String portHint) {
         NodeSecurityCheck.run(dir, topology, topology.present(), launch, file);
         List<DiscoveredNodeProcess> running = DiscoveredNodeProcess.findAll();
         topology.present().forEach(node -> checkDataDirAndPort(dir, node, running, portHint));
+        if (existing) {
+            LostDisks.requireSurvivor(dir, topology, topology.present());
+        }
     }
 
     public static void checkPortsAndDataDirsAvailable(

@@ -56,9 +56,9 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
      *     last used
      */
     public static @Nullable TopologyDiff compute(
-            Path home, TopologyFile file, @Nullable String name, @Nullable Integer basePort, boolean force) {
+            Path home, TopologyFile file, String name, @Nullable Integer basePort, boolean force) {
         try {
-            ClusterDir dir = ClusterDir.of(home, name == null ? file.parse().cluster() : name);
+            ClusterDir dir = ClusterDir.of(home, name);
             Topology desired = BasePort.readFile(dir, file, basePort);
             if (desired.program() != null && force) {
                 throw UserException.usage(
@@ -221,9 +221,11 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
      * file again continues where this attempt stopped.
      *
      * @param waitMs how long to wait for a restarted node
+     * @param requiresAddresses whether the file sets the nodes' ports, so that an added node must have the file's address
      * @return the exit code of the first command that fails, or 0
+     * @throws UserException if all commands succeed, but the cluster still differs from the file
      */
-    public int apply(Shell shell, CommandRunner runner, long waitMs) throws IOException {
+    public int apply(Shell shell, CommandRunner runner, long waitMs, boolean requiresAddresses) throws IOException {
         // The settings come first, because the old ones may be what keeps a node from starting. They are compared again
         // afterwards, because an added node starts with the settings of the first one, and a removed one frees its
         // port.
@@ -232,14 +234,22 @@ public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
         code = code != 0 ? code : applySettings(shell, runner, waitMs);
         if (code != 0) {
             shell.output().printInfo("The remaining changes were not made; run the same command again to continue.");
-        } else if (!reportAddressConflicts(shell)) {
-            shell.output()
-                    .printInfo(
-                            List.of().equals(tryPlanCommands())
-                                    ? "Cluster '" + dir.name() + "' now matches " + file + "."
-                                    : "Run the same command again to continue.");
+            return code;
         }
-        return code;
+        if (!List.of().equals(tryPlanCommands())) {
+            throw stillDiffers(ExitCode.EXPECTATION, "run the same command again to continue");
+        }
+        if (!reportAddressConflicts(shell)) {
+            shell.output().printInfo("Cluster '" + dir.name() + "' now matches " + file + ".");
+        } else if (requiresAddresses) {
+            throw stillDiffers(ExitCode.CONFIG, "correct the addresses in the file; all other changes were made");
+        }
+        return 0;
+    }
+
+    private UserException stillDiffers(ExitCode code, String hint) {
+        return new UserException(code, "Cluster '" + dir.name() + "' does not match " + file + " yet.", hint)
+                .partlyDone(true);
     }
 
     private int applySettings(Shell shell, CommandRunner runner, long waitMs) throws IOException {

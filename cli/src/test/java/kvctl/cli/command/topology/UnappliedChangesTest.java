@@ -62,17 +62,6 @@ final class UnappliedChangesTest {
         dir.write(StoredTopology.toEndpoints(topology, 1));
     }
 
-    @Test
-    void fileInAnotherDirectoryDoesNotAdoptTheClusterSilently() throws IOException {
-        kv.run("cluster", "up", "-f", file.toString(), "--dry-run");
-        assertThat(kv.err()).doesNotContain("already exists");
-
-        Path other =
-                Files.copy(file, Files.createDirectory(home.resolve("blog")).resolve("t.yaml"));
-        kv.run("cluster", "up", "-f", other.toString(), "--dry-run");
-        assertThat(kv.err()).contains("Cluster 'lab' already exists", file.toString());
-    }
-
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
             tls: certs                       | tls           | by restarting all nodes at once
