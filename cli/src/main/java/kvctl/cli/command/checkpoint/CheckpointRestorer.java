@@ -4,8 +4,10 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiPredicate;
 import java.util.stream.IntStream;
@@ -29,6 +31,8 @@ import kvctl.protocol.Fault;
 import kvctl.protocol.FaultKind;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
 
 /**
  * Restores the process states, faults and leaders recorded in a checkpoint, after its files have been put in place.
@@ -59,6 +63,9 @@ final class CheckpointRestorer {
     private final StartupProgressPrinter progress;
     private final List<Topology.Node> started = new ArrayList<>();
 
+    /** A sentence for each fault or leader that could not be restored. */
+    private final Set<String> problems = new LinkedHashSet<>();
+
     CheckpointRestorer(LocalNodeProcesses processes, CheckpointManifest manifest, long waitMs) {
         this.shell = processes.shell();
         this.dir = processes.dir();
@@ -72,6 +79,7 @@ final class CheckpointRestorer {
      * Starts the nodes and restores their faults, leaders and paused states.
      *
      * @param revision the revision of the newest shard map that a client may have seen
+     * @throws UserException if a fault or a leader could not be restored, after all other steps have been taken
      */
     void restoreRuntimeState(long revision) throws IOException {
         for (Topology.Node node : processes.topology().present()) {
@@ -100,6 +108,9 @@ final class CheckpointRestorer {
         }
         for (Topology.Node node : nodesWithSavedState(State.PAUSED)) {
             startIsolatedAndPause(node);
+        }
+        if (!problems.isEmpty()) {
+            throw new UserException(ExitCode.EXPECTATION, String.join(" ", problems), null).partlyDone(true);
         }
     }
 
@@ -203,9 +214,8 @@ final class CheckpointRestorer {
         }
         for (Answer response : new LiveClusterInfo(shell).sendFaultRequests(requests)) {
             if (response.problem() != null) {
-                shell.console()
-                        .printErr(response.node() + " could not restore one of its faults: "
-                                + response.problem().getMessage());
+                problems.add(response.node() + " could not restore one of its faults: "
+                        + response.problem().getMessage());
             }
         }
     }
@@ -257,10 +267,8 @@ final class CheckpointRestorer {
                                             each.getKey(), each.getValue().id(), TRANSFER_ATTEMPT_TIMEOUT_MS));
                     return pending.isEmpty();
                 });
-        pending.forEach((group, node) -> shell.console()
-                .printErr(node.name() + " was the leader of " + group.name()
-                        + " at the checkpoint, but does not lead it yet. hint: kvctl transfer " + group.name() + " "
-                        + node.name()));
+        pending.forEach((group, node) -> problems.add(
+                node.name() + " was the leader of " + group.name() + " at the checkpoint, but does not lead it yet."));
     }
 
     /**
