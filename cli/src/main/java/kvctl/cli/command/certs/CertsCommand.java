@@ -144,18 +144,14 @@ public final class CertsCommand implements Callable<Integer> {
         boolean isFirstRun = !Files.exists(certsDir.resolve(CA_NAME + ".pem"));
         boolean isRotation = tokenStep != null || caStep != null;
         List<String> written = new ArrayList<>();
+        List<String> outdated = new ArrayList<>();
         try {
             if (caStep != null) {
                 written.addAll(rotateCa(caStep, certificates, hosts));
             } else if (days != null || !isRotation) {
-                checkValidityWithinCaExpiry(certificates, 0);
-                ClusterDir.createDirectories(certsDir);
-                written.addAll(
-                        days == null
-                                ? NodeCertificates.createMissing(certsDir, certificates, hosts)
-                                : certificates.renewCertificates(hosts));
+                written.addAll(issueCertificates(certificates, hosts, isFirstRun));
                 written.addAll(NodeCertificates.addMissingNames(
-                        shell, certificates, topology, nodes, CertsHint.command(file)));
+                        outdated::add, certificates, topology, nodes, CertsHint.command(file)));
             }
             // Renewing certificates must not create tokens: adding a data token where there was none would lock clients
             // out.
@@ -175,19 +171,30 @@ public final class CertsCommand implements Callable<Integer> {
                     null,
                     e);
         }
+        if (!outdated.isEmpty()) {
+            throw new UserException(ExitCode.CONFIG, String.join("\n", outdated), null);
+        }
         if (isRotation) {
             printNextRotationSteps(tokenStep, caStep);
         } else if (isFirstRun) {
-            printSetupInstructions(
-                    topology.service(),
-                    (Objects.equals(topologyDir.getRoot(), certsDir.getRoot())
-                                    ? topologyDir.relativize(certsDir)
-                                    : certsDir)
-                            .toString());
+            printSetupInstructions(topology.service(), topologyDir);
         } else if (!written.isEmpty()) {
             printCopyInstructions();
         }
         return 0;
+    }
+
+    /** Creates the missing certificates, or renews all for {@code --days}. Returns the names of those written. */
+    private List<String> issueCertificates(
+            CertificateGenerator certificates, Map<String, List<String>> hosts, boolean createsCa) throws IOException {
+        checkValidityWithinCaExpiry(certificates, 0);
+        if (createsCa) {
+            NodeCertificates.requireNoKeys(certsDir, hosts.keySet());
+        }
+        ClusterDir.createDirectories(certsDir);
+        return days == null
+                ? NodeCertificates.createMissing(certsDir, certificates, hosts)
+                : certificates.renewCertificates(hosts);
     }
 
     /** Rotates the tokens, or creates the missing ones if {@code addsTokens} is true. Returns the files written. */
@@ -499,7 +506,8 @@ public final class CertsCommand implements Callable<Integer> {
         }
     }
 
-    private void printSetupInstructions(Topology.Service service, String relativeDir) {
+    private void printSetupInstructions(Topology.Service service, Path topologyDir) {
+        Path relativeDir = Objects.equals(topologyDir.getRoot(), certsDir.getRoot()) ? topologyDir.relativize(certsDir) : certsDir;
         if (service.tls().isEmpty() || service.tokens().isEmpty()) {
             shell.output().printInfo("next  add these lines to " + file + ", unless 'topology export' wrote it:");
             shell.output().printInfo("        tls: " + relativeDir);

@@ -12,6 +12,8 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.node.certs.CertificateGenerator;
@@ -71,6 +73,21 @@ public final class NodeCertificates {
         }
     }
 
+    /** Refuses to create a new CA and its certificates if that would replace a private key. */
+    static void requireNoKeys(Path directory, Set<String> names) {
+        List<String> keys = Stream.concat(Stream.of(CertificateGenerator.CA_NAME), names.stream())
+                .map(name -> name + "-key.pem")
+                .filter(file -> Files.exists(directory.resolve(file)))
+                .toList();
+        if (!keys.isEmpty()) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    directory + " has " + String.join(", ", keys) + ", but no ca.pem. Nothing was written.",
+                    "put ca.pem there; to create a new authority, move these keys and their certificates away, or choose"
+                            + " another directory: --out DIR");
+        }
+    }
+
     /**
      * Creates the certificates that do not exist yet. If the directory has a CA but not its private key, as with a
      * company's certificates, the optional client certificate is left out.
@@ -101,14 +118,14 @@ public final class NodeCertificates {
     }
 
     /**
-     * Reissues the generated certificates that do not contain a host name from the topology. Without the CA's private
-     * key, it prints a note instead.
+     * Reissues the generated certificates that do not contain a host name from the topology.
      *
+     * @param onOutdated receives a note for each such certificate if the CA's private key is not available
      * @param certsCommand the command that the note suggests
      * @return the names of the nodes whose certificates were replaced
      */
     static List<String> addMissingNames(
-            Shell shell,
+            Consumer<String> onOutdated,
             CertificateGenerator generator,
             Topology topology,
             List<Topology.Node> nodes,
@@ -122,8 +139,7 @@ public final class NodeCertificates {
             if (!missing.isEmpty() && generator.canSign()) {
                 outdated.put(node.name(), subjectAltNames(topology, node));
             } else if (!missing.isEmpty()) {
-                shell.output()
-                        .printInfo(node.name() + ".pem is not valid for " + String.join(", ", missing)
+                onOutdated.accept(node.name() + ".pem is not valid for " + String.join(", ", missing)
                                 + ". To reissue it, run " + certsCommand + " on the machine that has ca-key.pem.");
             }
         }
@@ -142,7 +158,7 @@ public final class NodeCertificates {
         Path directory = Path.of(topology.service().tls());
         CertificateGenerator generator = createGenerator(directory, DEFAULT_VALIDITY_DAYS);
         List<String> issued = new ArrayList<>(
-                addMissingNames(shell, generator, topology, topology.present(), CertsHint.command(dir, file)));
+                addMissingNames(shell.output()::printInfo, generator, topology, topology.present(), CertsHint.command(dir, file)));
         if (generator.canSign()) {
             Map<String, List<String>> hosts = new LinkedHashMap<>();
             topology.present().forEach(node -> hosts.put(node.name(), subjectAltNames(topology, node)));
@@ -186,7 +202,7 @@ public final class NodeCertificates {
             generator.renewCertificates(Map.of(node.name(), subjectAltNames(topology, node)));
             shell.output().printInfo("Issued the certificate " + certificate + ".");
         } else {
-            addMissingNames(shell, generator, topology, List.of(node), CertsHint.command(dir, null));
+            addMissingNames(shell.output()::printInfo, generator, topology, List.of(node), CertsHint.command(dir, null));
         }
         return isMissing ? List.of(certificate, key) : List.of();
     }

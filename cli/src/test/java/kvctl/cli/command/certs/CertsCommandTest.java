@@ -24,6 +24,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests the files that {@code cluster certs} writes. {@code OperationsGuideIT} takes a running cluster through the same
@@ -43,6 +45,15 @@ final class CertsCommandTest {
         Files.writeString(temp.resolve("t.yaml"), "cluster: t\nnodes: {n1: {}}\ngroups: {g1: [n1]}\n");
         certsDir = Files.createDirectory(temp.resolve("certs"));
         kv.env.put("KVCTL_HOME", temp.resolve("home").toString());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"ca-key.pem", "n1-key.pem", "client-key.pem"})
+    void newAuthorityReplacesNoPrivateKey(String name) throws IOException {
+        Path key = Files.writeString(certsDir.resolve(name), "the only copy");
+        runCerts(7);
+        assertThat(key).hasContent("the only copy");
+        assertThat(certsDir.resolve("ca.pem")).doesNotExist();
     }
 
     private void runCerts(int expectedExitCode, String... args) {
@@ -168,7 +179,7 @@ final class CertsCommandTest {
 
         Files.writeString(file, yaml + "names: [new.example.org]\n");
         Path movedKey = Files.move(secrets.resolve("ca-key.pem"), temp.resolve("away"));
-        runCerts(0);
+        runCerts(8);
         assertThat(kv.err()).contains("n1.pem is not valid for new.example.org", "cluster certs -f " + file);
         Files.move(movedKey, secrets.resolve("ca-key.pem"));
         Topology running = Topology.read(file).adding(2, "n2", "127.0.0.1", 7102);
