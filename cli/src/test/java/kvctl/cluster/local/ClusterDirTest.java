@@ -187,7 +187,9 @@ class ClusterDirTest {
         assertThat(ClusterDir.current(temp)).contains(late);
 
         early.write("n1", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
-        assertThat(ClusterDir.current(temp)).as("although only the other one runs").contains(late);
+        assertThat(ClusterDir.current(temp))
+                .as("although only the other one runs")
+                .contains(late);
     }
 
     @Test
@@ -214,7 +216,8 @@ class ClusterDirTest {
         assertThat(ClusterDir.current(temp)).isEmpty();
         for (String line : List.of("put a 1", "cluster down --purge --yes")) {
             assertThat(runCommand(line.split(" ")))
-                    .isEqualTo("There is no current cluster.\nhint: kvctl cluster use NAME selects one; clusters here: real\n");
+                    .isEqualTo(
+                            "There is no current cluster.\nhint: kvctl cluster use NAME selects one; clusters here: real\n");
         }
         assertThat(real.exists()).isTrue();
     }
@@ -260,7 +263,8 @@ class ClusterDirTest {
                         0));
         assertThat(runCommand("get", "a")).isEqualTo("No cluster 'lab' is running here.\nhint: kvctl cluster up lab\n");
         ClusterDir.of(temp, "old").write(createEndpoints(1, "n1"));
-        assertThat(runCommand("get", "a")).contains("hint: kvctl cluster up lab; other clusters here: old\n", "kvctl cluster use NAME");
+        assertThat(runCommand("get", "a"))
+                .contains("hint: kvctl cluster up lab; other clusters here: old\n", "kvctl cluster use NAME");
         assertThat(runCommand("cluster", "up", "lob"))
                 .startsWith("There is no cluster 'lob' here, only lab, old.\nhint: ")
                 .contains("-f FILE");

@@ -194,7 +194,8 @@ final class GeneratedDiskLossIT {
             ClusterDir.deleteTree(dir.dataDir(node).getParent());
         }
         // kvctl starts no node if all of them have lost their data directories.
-        int withoutDirectory = emptied.size() + plan.findNodes(Fate.LOSES_DATA_DIRECTORY).size();
+        int withoutDirectory =
+                emptied.size() + plan.findNodes(Fate.LOSES_DATA_DIRECTORY).size();
         if (!emptied.isEmpty() && withoutDirectory < plan.fates().size()) {
             run("start --wait 0 " + String.join(" ", emptied));
             for (String node : emptied) {

@@ -208,8 +208,12 @@ final class NamesakeClusterIT {
                 CommandResult result =
                         kvctl.run(("-c demo --timeout 1s " + line.replace("DIR", directory.toString())).split(" "));
 
-                assertThat(ClusterDir.current(directory.resolve("own"))).as(line).contains(current);
-                assertThat(demo.running()).as("%s: %s", line, result.err()).isEqualTo(line.startsWith("checkpoint restore"));
+                assertThat(ClusterDir.current(directory.resolve("own")))
+                        .as(line)
+                        .contains(current);
+                assertThat(demo.running())
+                        .as("%s: %s", line, result.err())
+                        .isEqualTo(line.startsWith("checkpoint restore"));
                 if (demo.running()) {
                     kvctl.run("cluster", "down", "demo").assertSuccess();
                 }
@@ -217,11 +221,14 @@ final class NamesakeClusterIT {
 
             demo.forgetRun("n1"); // As 'cluster clean' does after a reboot.
             Files.createDirectories(demo.dataDir("n1")); // An empty mount point.
-            assertThat(kvctl.run("cluster", "up", "demo", "-d").assertExitCode(8).err())
+            assertThat(kvctl.run("cluster", "up", "demo", "-d")
+                            .assertExitCode(8)
+                            .err())
                     .contains("would start empty", "cluster recover --backup FILE", "cluster down demo --purge");
             kvctl.run("-c", "demo", "cluster", "recover", "--yes", "--backup", directory + "/own.backup")
                     .assertSuccess();
-            assertThat(kvctl.run("-c", "demo", "get", "city").assertSuccess().out()).contains("Delhi");
+            assertThat(kvctl.run("-c", "demo", "get", "city").assertSuccess().out())
+                    .contains("Delhi");
             assertThat(ClusterDir.current(directory.resolve("own"))).contains(current);
         } finally {
             kvctl.cleanUp();

@@ -137,11 +137,13 @@ public record ClusterDir(Path root) {
         } catch (IOException e) {
             List<ClusterDir> existing = listExistingClusters(home);
             if (existing.isEmpty() || e instanceof NoSuchFileException) {
-                return existing.stream().max(Comparator.comparingLong(dir -> dir.endpoints().startedMs()));
+                return existing.stream()
+                        .max(Comparator.comparingLong(dir -> dir.endpoints().startedMs()));
             }
             throw new UncheckedIOException(e);
         }
-        ClusterDir dir = name.matches(NAME_PATTERN) ? new ClusterDir(clustersDir(home).resolve(name)) : null;
+        ClusterDir dir =
+                name.matches(NAME_PATTERN) ? new ClusterDir(clustersDir(home).resolve(name)) : null;
         return dir != null && dir.exists() ? Optional.of(dir) : Optional.empty();
     }
 

@@ -52,7 +52,8 @@ public final class LostDisks {
             throw new UserException(
                     ExitCode.CONFIG,
                     describeLoss(initial) + ", so cluster '" + dir.name() + "' would start empty. No node was started.",
-                    "if the data was moved or is not mounted, put it back in " + dir.root().resolve("nodes")
+                    "if the data was moved or is not mounted, put it back in "
+                            + dir.root().resolve("nodes")
                             + ". Otherwise this rebuilds the cluster from a backup:\n  kvctl -c " + dir.name()
                             + " cluster recover --backup FILE\nor this deletes it, so that you can start again empty:\n"
                             + "  kvctl cluster down " + dir.name() + " --purge");
@@ -92,8 +93,7 @@ public final class LostDisks {
         }
         return new UserException(
                 code,
-                describeLoss(lost)
-                        + ", so cluster '" + dir.name() + "' has a group without a majority.",
+                describeLoss(lost) + ", so cluster '" + dir.name() + "' has a group without a majority.",
                 "move the data back if it was only moved. Otherwise this recovers the remaining data:\n  kvctl -c "
                         + dir.name() + " cluster recover");
     }

@@ -149,7 +149,8 @@ public final class LocalNodes implements AutoCloseable {
 
     private void requireSurvivor(List<String> nodes) {
         requireOpen();
-        LostDisks.requireSurvivor(dir, topology, nodes.stream().map(topology::node).toList());
+        LostDisks.requireSurvivor(
+                dir, topology, nodes.stream().map(topology::node).toList());
     }
 
     private interface LaunchAction {

@@ -507,7 +507,8 @@ public final class CertsCommand implements Callable<Integer> {
     }
 
     private void printSetupInstructions(Topology.Service service, Path topologyDir) {
-        Path relativeDir = Objects.equals(topologyDir.getRoot(), certsDir.getRoot()) ? topologyDir.relativize(certsDir) : certsDir;
+        Path relativeDir =
+                Objects.equals(topologyDir.getRoot(), certsDir.getRoot()) ? topologyDir.relativize(certsDir) : certsDir;
         if (service.tls().isEmpty() || service.tokens().isEmpty()) {
             shell.output().printInfo("next  add these lines to " + file + ", unless 'topology export' wrote it:");
             shell.output().printInfo("        tls: " + relativeDir);

@@ -140,7 +140,7 @@ public final class NodeCertificates {
                 outdated.put(node.name(), subjectAltNames(topology, node));
             } else if (!missing.isEmpty()) {
                 onOutdated.accept(node.name() + ".pem is not valid for " + String.join(", ", missing)
-                                + ". To reissue it, run " + certsCommand + " on the machine that has ca-key.pem.");
+                        + ". To reissue it, run " + certsCommand + " on the machine that has ca-key.pem.");
             }
         }
         return outdated.isEmpty() ? List.of() : generator.renewCertificates(outdated);
@@ -157,8 +157,8 @@ public final class NodeCertificates {
         }
         Path directory = Path.of(topology.service().tls());
         CertificateGenerator generator = createGenerator(directory, DEFAULT_VALIDITY_DAYS);
-        List<String> issued = new ArrayList<>(
-                addMissingNames(shell.output()::printInfo, generator, topology, topology.present(), CertsHint.command(dir, file)));
+        List<String> issued = new ArrayList<>(addMissingNames(
+                shell.output()::printInfo, generator, topology, topology.present(), CertsHint.command(dir, file)));
         if (generator.canSign()) {
             Map<String, List<String>> hosts = new LinkedHashMap<>();
             topology.present().forEach(node -> hosts.put(node.name(), subjectAltNames(topology, node)));
@@ -202,7 +202,8 @@ public final class NodeCertificates {
             generator.renewCertificates(Map.of(node.name(), subjectAltNames(topology, node)));
             shell.output().printInfo("Issued the certificate " + certificate + ".");
         } else {
-            addMissingNames(shell.output()::printInfo, generator, topology, List.of(node), CertsHint.command(dir, null));
+            addMissingNames(
+                    shell.output()::printInfo, generator, topology, List.of(node), CertsHint.command(dir, null));
         }
         return isMissing ? List.of(certificate, key) : List.of();
     }

@@ -106,7 +106,7 @@ public final class ClusterUpCommand implements Callable<Integer> {
             names = "--name",
             paramLabel = "NAME",
             description = "The name of the cluster; it overrides the one in the file. A file needs it once to use a"
- + " cluster that was started from another directory.")
+                    + " cluster that was started from another directory.")
     private @Nullable String name;
 
     @Option(
@@ -158,8 +158,10 @@ public final class ClusterUpCommand implements Callable<Integer> {
             description = "An extra argument for the JVM of each node; can be repeated.")
     private @Nullable List<String> jvmArgs;
 
-    @Option(names = "--insecure", description = "Accept connections from other machines even without TLS and tokens, and let FILE turn off"
- + " those of an existing cluster.")
+    @Option(
+            names = "--insecure",
+            description = "Accept connections from other machines even without TLS and tokens, and let FILE turn off"
+                    + " those of an existing cluster.")
     private boolean insecure;
 
     /** The content of {@link #file}. */
@@ -519,8 +521,8 @@ public final class ClusterUpCommand implements Callable<Integer> {
                 .launch()
                 .map(existingName -> existingName.launcher().isEmpty())
                 .orElse(false);
-        boolean hasSameJvmArgs = jvmArgs == null
-                || plan.dir().launch().map(Launch::jvmArgs).equals(Optional.of(jvmArgs));
+        boolean hasSameJvmArgs =
+                jvmArgs == null || plan.dir().launch().map(Launch::jvmArgs).equals(Optional.of(jvmArgs));
         if (allAlive && detach && detached && hasSameJvmArgs && plan.matchesStoredTopology()) {
             String restartHint = plan.topology().program() == null ? "" : " kvctl restart all restarts its program.";
             shell.output().printInfo("Cluster '" + plan.dir().name() + "' is already running." + restartHint);

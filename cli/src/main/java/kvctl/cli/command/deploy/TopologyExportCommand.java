@@ -3,13 +3,16 @@ package kvctl.cli.command.deploy;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URISyntaxException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.options.ResultFiles;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
@@ -52,6 +55,8 @@ import picocli.CommandLine.Option;
 public final class TopologyExportCommand implements Callable<Integer> {
     private static final String EXISTING_CLUSTER_STEP =
             "compare DIR with the deployed files, which may contain your own changes, and copy what is new";
+
+    private static final String EXECUTABLE_START = "#!/bin/sh\n#.*KVCTL_JAVA ";
 
     private final Shell shell;
 
@@ -134,7 +139,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
         Path outputDir = out != null
                 ? out
                 : Path.of(topology.cluster() + "-" + platform.name().toLowerCase(Locale.ROOT));
-        checkNoConflictingFiles(outputDir, bundle.files());
+        checkNoConflictingFiles(outputDir, bundle);
         try (RowWriter rows = shell.output().openRowWriter("topology-export", Column.ofText("file"))) {
             Files.createDirectories(outputDir);
             for (Map.Entry<String, String> each : bundle.files().entrySet()) {
@@ -227,17 +232,30 @@ public final class TopologyExportCommand implements Callable<Integer> {
         };
     }
 
-    /** Fails if a file already exists with different content, because the user may have edited an earlier export. */
-    private static void checkNoConflictingFiles(Path outputDir, Map<String, String> files) throws IOException {
-        for (Map.Entry<String, String> each : files.entrySet()) {
+    /**
+     * Fails if a file already exists with different content, because the user may have edited an earlier export. The
+     * executable of any release may be replaced.
+     */
+    private static void checkNoConflictingFiles(Path outputDir, DeploymentBundle bundle) throws IOException {
+        for (Map.Entry<String, String> each : bundle.files().entrySet()) {
             Path path = outputDir.resolve(each.getKey());
-            if (Files.exists(path) && !Files.readString(path).equals(each.getValue())) {
-                throw new UserException(
-                        ExitCode.CONFLICT,
-                        path + " already exists with other content, so nothing was written.",
-                        "delete it, or choose another directory: --out DIR");
+            if (Files.exists(path)
+                    && !Arrays.equals(Files.readAllBytes(path), each.getValue().getBytes(StandardCharsets.UTF_8))) {
+                throw conflictingFileError(path);
             }
         }
+        Path executable = outputDir.resolve("kvctl");
+        if (bundle.hasImage()
+                && (Files.isDirectory(executable) || !ResultFiles.isReplaceable(executable, EXECUTABLE_START))) {
+            throw conflictingFileError(executable);
+        }
+    }
+
+    private static UserException conflictingFileError(Path path) {
+        return new UserException(
+                ExitCode.CONFLICT,
+                path + " already exists with other content, so nothing was written.",
+                "delete it, or choose another directory: --out DIR");
     }
 
     /**

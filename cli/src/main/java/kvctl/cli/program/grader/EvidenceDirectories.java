@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * Assigns the directories in which one run saves its evidence. A run replaces the evidence of runs that ended before it
@@ -33,6 +34,9 @@ final class EvidenceDirectories implements AutoCloseable {
             Files.createDirectories(directory);
             Path lockFile = directory.resolve(LOCK_FILE);
             boolean isNew = !Files.exists(lockFile);
+            if (isNew && !isEmpty(directory)) {
+                continue; // No run has created this directory, so its files are the user's.
+            }
             FileChannel channel = FileChannel.open(lockFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
             try {
                 if (channel.tryLock() != null
@@ -45,6 +49,12 @@ final class EvidenceDirectories implements AutoCloseable {
                     channel.close();
                 }
             }
+        }
+    }
+
+    private static boolean isEmpty(Path directory) throws IOException {
+        try (Stream<Path> entries = Files.list(directory)) {
+            return entries.findAny().isEmpty();
         }
     }
 

@@ -10,6 +10,7 @@ import java.util.Locale;
 import java.util.Objects;
 import kvctl.check.Operation;
 import kvctl.check.Verdict;
+import kvctl.cli.core.options.ResultFiles;
 import kvctl.cli.core.output.AtomicOutputStream;
 import kvctl.cli.core.output.HtmlFormatter;
 import kvctl.cli.verify.workload.ClusterTimeline;
@@ -42,6 +43,8 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
      */
     private static final long COOLDOWN_MS = 3_000;
 
+    private static final String HEADER = "# Repeats the faults around a violation on key";
+
     /** A script command and the time at which it originally ran, relative to the start of the workload. */
     private record TimedCommand(long atMs, String command, String comment) {}
 
@@ -64,8 +67,8 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
                 window.stream().mapToLong(ReproScript::endOrStartTimeNs).max().orElse(timeline.endNs());
         List<ClusterTimeline.FaultInterval> nearby = findFaultsNearViolation(all, fromNs, toNs);
         List<String> lines = new ArrayList<>();
-        lines.add("# Repeats the faults around a violation on key '" + HtmlFormatter.formatValue(verdict.key(), 100)
-                + "': " + nearby.size() + " of " + all.size() + ", with the same load.");
+        lines.add(HEADER + " '" + HtmlFormatter.formatValue(verdict.key(), 100) + "': " + nearby.size() + " of "
+                + all.size() + ", with the same load.");
         lines.add("# The smallest failing window was " + formatElapsed(timeline, fromNs) + " to "
                 + formatElapsed(timeline, toNs) + " after the load began.");
         lines.add("# Roles such as leader(g1) are looked up when their line runs. If the violation happens again, this "
@@ -143,12 +146,17 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
 
     /**
      * Returns the path for the script: next to the report with the same base name or, if there is no report or it
-     * goes to a device or pipe, a file in the working directory that is named after the seed.
+     * goes to a device or pipe, a file in the working directory that is named after the seed. A number is added if a
+     * file other than a reproduction script has that name.
      */
     static Path defaultPath(@Nullable Path report, long seed) {
-        if (report == null || AtomicOutputStream.isWrittenInPlace(report)) {
-            return Path.of("check-" + seed + ".kv");
+        String base = report == null || AtomicOutputStream.isWrittenInPlace(report)
+                ? "check-" + seed
+                : report.toString().replaceFirst("\\.html?$", "");
+        Path file = Path.of(base + ".kv");
+        for (int number = 2; !ResultFiles.isReplaceable(file, HEADER); number++) {
+            file = Path.of(base + "-" + number + ".kv");
         }
-        return report.resolveSibling(report.getFileName().toString().replaceFirst("\\.html?$", "") + ".kv");
+        return file;
     }
 }

@@ -52,6 +52,23 @@ class TopologyExportCommandTest {
         return Topology.read(out.resolve("topology.yaml"));
     }
 
+    @ParameterizedTest
+    @CsvSource({"compose, kvctl", "k8s, kvctl", "compose, Dockerfile", "systemd, topology.yaml"})
+    void otherFileInTheOutputDirectoryIsKept(String format, String name) throws Exception {
+        Path out = Files.createDirectory(home.resolve("out"));
+        Path file = Files.writeString(out.resolve(name), "#!/bin/sh\n# The user's own file.\n");
+        List<String> args = new ArrayList<>(List.of("topology", "export", "-f", LOCAL_TOPOLOGY_FILE));
+        args.addAll(List.of("--format", format, "--out", out.toString()));
+        if (format.equals("systemd")) {
+            args.add("--hosts=n1=db1,n2=db2,n3=db3");
+        }
+
+        assertThat(kv.run(args.toArray(String[]::new))).as(kv.err()).isEqualTo(7);
+
+        assertThat(file).content().contains("own file");
+        assertThat(out.toFile().list()).containsExactly(name);
+    }
+
     @Test
     void unitRestartsANodeThatHasExitedAfterSighup() throws Exception {
         Path file = Files.writeString(home.resolve("lab.yaml"), "nodes: 1");

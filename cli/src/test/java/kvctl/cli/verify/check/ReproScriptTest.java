@@ -178,4 +178,12 @@ class ReproScriptTest {
                 .containsExactly(createFaultInterval("kill n1", 1, 4), createFaultInterval("pause n2", 3, 6));
         assertThat(faultLog.faultsBetween(timeAtSeconds(7), timeAtSeconds(9))).isEmpty();
     }
+
+    @Test
+    void scriptReplacesOnlyAnEarlierReproductionScript(@TempDir Path directory) throws Exception {
+        Files.writeString(directory.resolve("run.kv"), "check run --report run.html\n");
+        Files.writeString(directory.resolve("run-2.kv"), "# Repeats the faults around a violation on key 'a'");
+
+        assertThat(ReproScript.defaultPath(directory.resolve("run.html"), 7)).isEqualTo(directory.resolve("run-2.kv"));
+    }
 }
