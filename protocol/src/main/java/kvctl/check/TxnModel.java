@@ -98,6 +98,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
                 boolean above = condition.test() == Txn.Test.TTL_ABOVE && number < Long.MAX_VALUE;
                 yield keyState == null ? !holds : !hasNoTtl || holds == above;
             }
+            case ABSENT_SINCE -> keyState == null || !holds;
         };
     }
 

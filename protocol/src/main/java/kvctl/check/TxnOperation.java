@@ -138,6 +138,7 @@ public record TxnOperation(
                     case VALUE_IS_NOT -> " is not \"" + text(condition.value()) + "\"";
                     case TTL_BELOW -> number == Long.MAX_VALUE ? " has a TTL" : " has under " + number + " ms left";
                     case TTL_ABOVE -> " has over " + number + " ms left";
+                    case ABSENT_SINCE -> " is missing since v" + number;
                 };
     }
 

@@ -267,20 +267,40 @@ public final class AdminClient {
      * @return a future whose result holds a {@link Response.Page} or {@link Response.Counted}
      */
     public CompletableFuture<Result> scanPageAsync(int shardId, byte[] prefix, byte[] from, int limit) {
-        Request.Scan request = new Request.Scan(shardId, calls.defensiveCopy(prefix), calls.defensiveCopy(from), limit);
-        Call.Builder builder = new Call.Builder("scan", tag -> request);
-        builder.shardId = shardId;
-        // If a node found only expired keys, it returns no page but the key at which to continue, so fetch the page
-        // from there.
-        return calls.startCallIfDecodable(request, calls.applyReadOptions(builder))
+        byte[] prefixCopy = calls.defensiveCopy(prefix);
+        return scanChunkAsync(shardId, prefixCopy, from, limit)
                 .thenCompose(
                         result -> limit != Request.Scan.COUNT && result.response() instanceof Response.Counted skipped
-                                ? scanPageAsync(shardId, request.prefix(), skipped.next(), limit)
+                                ? scanPageAsync(shardId, prefixCopy, skipped.next(), limit)
                                 : CompletableFuture.completedFuture(result));
     }
 
     /**
-     * Fetches one page of a point-in-time snapshot of a shard, as a backup does.
+     * Sends a single request of {@link #scanPageAsync}. If the node found only expired keys, the result is no page but a
+     * {@link Response.Counted} with the key at which to continue.
+     */
+    @Internal
+    public CompletableFuture<Result> scanChunkAsync(int shardId, byte[] prefix, byte[] from, int limit) {
+        Request.Scan request = new Request.Scan(shardId, calls.defensiveCopy(prefix), calls.defensiveCopy(from), limit);
+        Call.Builder builder = new Call.Builder("scan", tag -> request);
+        builder.shardId = shardId;
+        return calls.startCallIfDecodable(request, calls.applyReadOptions(builder));
+    }
+
+    /**
+     * Reads keys of one shard atomically. The keys are not copied.
+     *
+     * @return a future whose result holds a {@link Response.Page}
+     */
+    @Internal
+    public CompletableFuture<Result> getManyAsync(Request.GetMany request) {
+        Call.Builder builder = calls.applyReadOptions(new Call.Builder("get", tag -> request));
+        return calls.startKeyOperation(request.op(), builder, request.key(), null);
+    }
+
+    /**
+     * Fetches one page of a point-in-time snapshot of a shard, as a backup does. The TTL of a key that a Redis client
+     * has given an absolute expiry time is 2^62 plus that Unix time in milliseconds, which {@link #restoreAsync} accepts.
      *
      * @param nodeId the node to read from, which with {@link Reads#STALE} responds even without a leader; 0 selects the
      *     leader and is valid only for the first page

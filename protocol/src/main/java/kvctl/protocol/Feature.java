@@ -66,7 +66,13 @@ public enum Feature {
     /** A node's report in its status that its own reads have stalled. */
     STALLED_READ_REPORTS(15, Gate.RECEIVER),
     /** The arrival times of the pings that measure the rate of a link. */
-    PING_RECEIPTS(15, Gate.RECEIVER);
+    PING_RECEIPTS(15, Gate.RECEIVER),
+    /** Reading several keys of one shard atomically. */
+    MULTI_KEY_READS(16, Gate.RECEIVER),
+    /** The condition that a key has not existed since a version of its shard. */
+    ABSENT_SINCE_CONDITIONS(16, Gate.RECEIVER),
+    /** Keys that expire at a Unix time, and log entries that carry the leader's wall clock. */
+    ABSOLUTE_EXPIRY(16, Gate.ALL_NODES);
 
     /** The processes that must support a feature before it is used. */
     public enum Gate {

@@ -37,7 +37,7 @@ public record Hello(
         int forwardTo)
         implements Frame {
     /** The newest protocol version that this build supports. */
-    public static final int VERSION = 15;
+    public static final int VERSION = 16;
 
     // The versions of single features are released API. kvctl itself uses the table in Feature, so add none here.
 

@@ -129,6 +129,45 @@ public sealed interface Request {
         }
     }
 
+    /**
+     * Reads several keys of one shard at a single point in time, at the same consistency level as a {@link Get}. The
+     * response is a {@link Response.Page} with the keys that exist, whose rows may have an {@link AbsoluteExpiry}. A
+     * read whose values are too large for one response is rejected with BAD_REQUEST.
+     *
+     * @param keys 1 to {@value #MAX_KEYS} keys
+     * @param includesValues false to receive empty values
+     */
+    @Internal
+    record GetMany(List<byte[]> keys, boolean includesValues) implements Request {
+        public static final int MAX_KEYS = Limits.MAX_BULK_PAGE_ROWS;
+
+        private static final int KEY_OVERHEAD_BYTES = 24;
+
+        public GetMany {
+            keys = List.copyOf(keys);
+        }
+
+        @Override
+        public Op op() {
+            return Op.GET;
+        }
+
+        @Override
+        public byte[] key() {
+            return keys.isEmpty() ? new byte[0] : keys.get(0);
+        }
+
+        @Override
+        public int payloadBytes() {
+            return keys.stream().mapToInt(key -> KEY_OVERHEAD_BYTES + key.length).sum();
+        }
+
+        @Override
+        public int leastVersion() {
+            return Feature.MULTI_KEY_READS.version();
+        }
+    }
+
     /** Sets the value of a key unconditionally. */
     record Put(Tag tag, byte[] key, byte[] value) implements Write {
         @Override
@@ -196,7 +235,7 @@ public sealed interface Request {
 
         @Override
         public int leastVersion() {
-            return Feature.TRANSACTIONS.version();
+            return txn.leastVersion();
         }
     }
 
@@ -421,7 +460,7 @@ public sealed interface Request {
 
         @Override
         public int leastVersion() {
-            return Feature.RESTORE_WITH_NEW_VERSIONS.version();
+            return (AbsoluteExpiry.isUsedBy(rows) ? Feature.ABSOLUTE_EXPIRY : Feature.RESTORE_WITH_NEW_VERSIONS).version();
         }
 
         @Override

@@ -26,6 +26,7 @@ final class RequestCodec {
     private static final int MERGED_SCAN = 23;
     private static final int POLL_STREAM = 24;
     private static final int INTERRUPT_POLL = 25;
+    private static final int GET_MANY = 26;
     private static final int GET_VERSION = 31;
     private static final int READ_SNAPSHOT = 32;
     private static final int RESTORE = 33;
@@ -111,17 +112,21 @@ final class RequestCodec {
         } else if (request instanceof Request.OfPrograms programRequest) {
             writeExternalProgramRequest(out, programRequest);
         } else {
-            writeWatchStreamOrAdminRequest(out, request);
+            writeLessCommonRequest(out, request);
         }
     }
 
-    private static void writeWatchStreamOrAdminRequest(BytesWriter out, Request request) {
+    private static void writeLessCommonRequest(BytesWriter out, Request request) {
         if (request instanceof Request.PollStream poll) {
             out.u8(POLL_STREAM);
             WatchCodec.write(out, poll);
         } else if (request instanceof Request.InterruptPoll interrupt) {
             out.u8(INTERRUPT_POLL);
             WatchCodec.write(out, interrupt);
+        } else if (request instanceof Request.GetMany get) {
+            out.u8(GET_MANY);
+            out.writeList(get.keys(), BytesWriter::bytes);
+            out.bool(get.includesValues());
         } else {
             writeAdminRequest(out, request);
         }
@@ -275,6 +280,7 @@ final class RequestCodec {
             case POLL_STREAM -> WatchCodec.readPoll(in);
             case INTERRUPT_POLL -> WatchCodec.readInterrupt(in);
             case MERGED_SCAN -> readMergedScan(in);
+            case GET_MANY -> new Request.GetMany(in.readList(1, Request.GetMany.MAX_KEYS, BytesReader::bytes), in.bool());
             case RESTORE, RESTORE_WITH_TTLS ->
                 new Request.Restore(
                         readRequestId(in),
@@ -321,7 +327,7 @@ final class RequestCodec {
         Freshness freshness = new Freshness(level, in.bool(), in.varint(), in.varint());
         int kind = in.u8();
         Op op = Op.fromWireCode(kind);
-        if (kind != READ_SNAPSHOT && kind != MERGED_SCAN && (op == null || op.writes())) {
+        if (kind != READ_SNAPSHOT && kind != MERGED_SCAN && kind != GET_MANY && (op == null || op.writes())) {
             throw new ProtocolException("a request of kind " + kind + " is not a read");
         }
         return new Request.ReadAs(read(kind, in), freshness);

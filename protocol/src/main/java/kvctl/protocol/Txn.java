@@ -38,6 +38,10 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
     /** The error message for an increment whose result overflows 64 bits. */
     public static final String OVERFLOW = "The sum does not fit into 64 bits, so nothing was written.";
 
+    /** The error message for a transaction whose {@link Test#ABSENT_SINCE} condition is false or cannot be verified. */
+    @Internal
+    public static final String KEY_MAY_HAVE_EXISTED = "A watched key may have been created, so nothing was written.";
+
     private static final byte[] EMPTY_BYTES = new byte[0];
 
     /** The maximum encoded size of a condition or write, excluding its key and value. */
@@ -73,7 +77,14 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         /**
          * The condition holds if the key exists and its remaining TTL is greater than the given number of milliseconds.
          */
-        TTL_ABOVE
+        TTL_ABOVE,
+        /**
+         * The condition holds if the key has not existed at any time since its shard had the given version. It is
+         * internal to Redis transactions. The leader checks it and never stores it in the log; if it does not hold, the
+         * transaction is rejected with {@link Txn#KEY_MAY_HAVE_EXISTED}.
+         */
+        @Internal
+        ABSENT_SINCE
     }
 
     /**
@@ -357,7 +368,7 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
 
     /** Encodes a key or value. Null is passed on to the constructor, whose exception names the argument. */
     private static byte[] utf8(String text) {
-        return text == null ? null : text.getBytes(StandardCharsets.UTF_8);
+        return text == null ? null : Utf8.encode(text, "key or value");
     }
 
     /** Converts a TTL to milliseconds without overflowing. It rounds up, because a key must never expire early. */
@@ -397,6 +408,36 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         conditions.forEach(condition -> keys.add(condition.key()));
         writes.forEach(write -> keys.add(write.key()));
         return keys;
+    }
+
+    /** Returns whether any condition is of the type {@link Test#ABSENT_SINCE}. */
+    @Internal
+    public boolean hasAbsentSinceCondition() {
+        for (Condition condition : conditions) {
+            if (condition.test() == Test.ABSENT_SINCE) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Returns a copy in which each {@link Test#ABSENT_SINCE} condition only requires that its key does not exist. */
+    @Internal
+    public Txn withoutAbsentSinceConditions() {
+        List<Condition> plain = new ArrayList<>();
+        for (Condition condition : conditions) {
+            plain.add(condition.test() == Test.ABSENT_SINCE ? Condition.absent(condition.key()) : condition);
+        }
+        return new Txn(plain, writes);
+    }
+
+    /** Returns the minimum protocol version that a node must support to receive this transaction. */
+    @Internal
+    public int leastVersion() {
+        if (AbsoluteExpiry.isUsedBy(this)) {
+            return Feature.ABSOLUTE_EXPIRY.version();
+        }
+        return (hasAbsentSinceCondition() ? Feature.ABSENT_SINCE_CONDITIONS : Feature.TRANSACTIONS).version();
     }
 
     /** Returns whether the transaction involves a single key, and only sets or removes its TTL. */

@@ -57,6 +57,8 @@ final class SampleFrames {
                 new Request.MergedScan(
                         List.of(0, random.nextInt(Limits.MAX_SHARDS)), randomBytes(), randomBytes(), randomInt()),
                 new Request.ReadAs(new Request.Get(randomBytes()), randomReadConsistency()),
+                new Request.GetMany(List.of(randomBytes(), randomBytes()), random.nextBoolean()),
+                new Request.ReadAs(new Request.GetMany(List.of(randomBytes()), true), randomReadConsistency()),
                 new Request.ReadAs(
                         new Request.Scan(random.nextInt(Limits.MAX_SHARDS), randomBytes(), randomBytes(), randomInt()),
                         randomReadConsistency()),

@@ -138,13 +138,13 @@ final class ExpiryScheduler {
     }
 
     /**
-     * Proposes a tick (a log entry that advances the shard's clock) to expire the key before it is read, if its TTL has
-     * elapsed and no log entry has expired it yet.
+     * Proposes a tick (a log entry that advances the shard's clock) to expire keys before they are read, if a TTL has
+     * elapsed and no log entry has expired its key yet.
      *
      * @return false if no tick was proposed, in which case the callback is never invoked
      */
-    boolean expireKeyBeforeRead(int groupId, int shardId, byte[] key, CompletionCallback callback) {
-        boolean isNeeded = shouldProposeKeyExpiry(groupId, shardId, key);
+    boolean expireKeysBeforeRead(int groupId, int shardId, List<byte[]> keys, CompletionCallback callback) {
+        boolean isNeeded = shouldProposeKeyExpiry(groupId, shardId, keys);
         if (isNeeded) {
             proposeClockTick(groupId, shardId, 1, callback);
         }
@@ -156,13 +156,13 @@ final class ExpiryScheduler {
      * before proposing a write that has no timestamp of its own, so that the tick precedes the write in the log.
      */
     void expireKeyBeforeWrite(int groupId, int shardId, byte[] key) {
-        if (shouldProposeKeyExpiry(groupId, shardId, key)) {
+        if (shouldProposeKeyExpiry(groupId, shardId, List.of(key))) {
             proposeClockTickInRound(groupId, shardId);
         }
     }
 
-    private boolean shouldProposeKeyExpiry(int groupId, int shardId, byte[] key) {
-        return shardClocksOf(groupId).isKeyExpiryOverdue(shardId, key) && canProposeClockTick(groupId);
+    private boolean shouldProposeKeyExpiry(int groupId, int shardId, List<byte[]> keys) {
+        return shardClocksOf(groupId).isAnyExpiryOverdue(shardId, keys) && canProposeClockTick(groupId);
     }
 
     /**

@@ -1,5 +1,6 @@
 package kvctl.node.core;
 
+import kvctl.protocol.Txn;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
@@ -71,6 +72,18 @@ final class ReadHandler implements RequestCallback.Handler {
         String problem = Limits.validateKey(get.key());
         if (problem == null) {
             startRead(pending, Shards.forKey(get.key(), groups.shardCount()));
+        } else {
+            pending.respond(new Refused(Code.BAD_REQUEST, problem, 0));
+        }
+    }
+
+    void handleGetMany(PendingRequest pending, Request.GetMany get) {
+        String problem = get.keys().isEmpty() ? "A read needs a key." : Txn.apart(get.keys(), groups.shardCount());
+        for (byte[] key : get.keys()) {
+            problem = problem == null ? Limits.validateKey(key) : problem;
+        }
+        if (problem == null) {
+            startRead(pending, shardIdOfRead(get));
         } else {
             pending.respond(new Refused(Code.BAD_REQUEST, problem, 0));
         }
@@ -241,10 +254,12 @@ final class ReadHandler implements RequestCallback.Handler {
         if (pending.isSinkFull() && pending.sink().isExhausted()) {
             return false;
         }
-        if (pending.request() instanceof Request.Get get) {
-            int shardId = shardIdOfRead(get);
-            return (scheduler.canReadDisk() || machine.reader().isInMemory(shardId, get.key()))
-                    && machine.reader().storedBytes(shardId, get.key()) <= smallValueBytes;
+        if (pending.request().op() == Op.GET) {
+            byte[] key = pending.request().key();
+            int shardId = shardIdOfRead(pending.request());
+            return !(pending.request() instanceof Request.GetMany get && get.keys().size() > 1)
+                    && (scheduler.canReadDisk() || machine.reader().isInMemory(shardId, key))
+                    && machine.reader().storedBytes(shardId, key) <= smallValueBytes;
         }
         return !(pending.request().op() == Op.SCAN || pending.request() instanceof Request.ReadView);
     }
@@ -273,10 +288,10 @@ final class ReadHandler implements RequestCallback.Handler {
         if (callback.relaxedLevel() != Freshness.Level.STALE
                 && versionFloor.isVersionRaisePending(callback.groupId(), shardIdOfRead(request))) {
             pending.respond(KeyVersionFloorEnforcer.restoreInProgressRejection(shardIdOfRead(request)));
-        } else if (request instanceof Request.Get get) {
+        } else if (request.op() == Op.GET) {
             // A get of an expired key waits at most once for the log entry that deletes the key.
             boolean mayWait = reply == null && callback.relaxedLevel() != Freshness.Level.STALE;
-            serveGet(callback, get, mayWait);
+            serveGet(callback, request, mayWait);
         } else if (request instanceof Request.Scan scan) {
             serveScan(callback, scan, machine);
         } else if (request instanceof Request.MergedScan scan) {
@@ -318,33 +333,36 @@ final class ReadHandler implements RequestCallback.Handler {
     }
 
     /**
-     * Serves a get from the local state machine.
+     * Serves a get of one or several keys from the local state machine.
      *
-     * @param mayWait whether to wait for the entry that expires the key if its TTL has elapsed; the get is rejected if
+     * @param mayWait whether to wait for the entry that expires a key whose TTL has elapsed; the get is rejected if
      *     there is no disk space for that entry
      */
-    private void serveGet(RequestCallback callback, Request.Get get, boolean mayWait) {
+    private void serveGet(RequestCallback callback, Request get, boolean mayWait) {
         int groupId = callback.groupId();
         int shardId = Shards.forKey(get.key(), groups.shardCount());
         KvStateMachine machine = groups.stateMachine(groupId);
-        if (mayWait && expiryScheduler.expireKeyBeforeRead(groupId, shardId, get.key(), callback)) {
+        List<byte[]> keys = get instanceof Request.GetMany many ? many.keys() : List.of(get.key());
+        if (mayWait && expiryScheduler.expireKeysBeforeRead(groupId, shardId, keys, callback)) {
             return;
         }
         boolean isOverdue = mayWait
                 && groups.leaders().isLeader(groupId)
-                && machine.shardClocks().isKeyExpiryOverdue(shardId, get.key());
+                && machine.shardClocks().isAnyExpiryOverdue(shardId, keys);
         Response response = isOverdue ? groups.checkDiskSpace(groupId, true) : null;
         if (response == null) {
-            response = consistency.finishRelaxedRead(
-                    callback, shardId, machine.reader().get(shardId, get), replicaManager.nowMs());
+            Response found = get instanceof Request.GetMany many
+                    ? machine.reader().getMany(shardId, many)
+                    : machine.reader().get(shardId, (Request.Get) get);
+            response = consistency.finishRelaxedRead(callback, shardId, found, replicaManager.nowMs());
         }
         callback.pending().respond(response);
     }
 
     /** Returns the shard that a get or a scan reads, or -1 for any other request. */
     private int shardIdOfRead(Request request) {
-        if (request instanceof Request.Get get) {
-            return Shards.forKey(get.key(), groups.shardCount());
+        if (request.op() == Op.GET) {
+            return Shards.forKey(request.key(), groups.shardCount());
         }
         return request instanceof Request.Scan scan ? scan.shardId() : -1;
     }

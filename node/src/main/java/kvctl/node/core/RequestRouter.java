@@ -95,7 +95,9 @@ final class RequestRouter {
             return;
         }
         writes.proposeQueuedPuts();
-        if (request instanceof Request.Watch watch) {
+        if (request instanceof Request.GetMany get) {
+            reads.handleGetMany(pending, get);
+        } else if (request instanceof Request.Watch watch) {
             watchHandler.handleShardPoll(pending, watch);
         } else if (request instanceof Request.PollStream poll) {
             watchHandler.handleStreamPoll(pending, poll);

@@ -1,5 +1,7 @@
 package kvctl.node.core;
 
+import kvctl.raft.Entry;
+import java.util.List;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import kvctl.node.control.ControlMessageSender;
@@ -259,16 +261,36 @@ final class WriteHandler implements RequestCallback.Handler {
         if (rejection == null) {
             rejection = checkWritable(groupId, shardId, onlyDeletes);
         }
+        if (rejection == null && txn.hasAbsentSinceCondition()) {
+            rejection = checkAbsentSince(groupId, shardId, transact);
+        }
         if (rejection == null) {
+            Txn logged = txn.hasAbsentSinceCondition() ? txn.withoutAbsentSinceConditions() : txn;
             proposeWithTimestamp(
                     pending,
                     groupId,
                     shardId,
                     stampMs -> upgrades.wrapCommandIfUpgradeDue(
-                            groupId, shardId, new TxnCommand(shardId, transact.tag(), stampMs, txn).encode(), true));
+                            groupId, shardId, new TxnCommand(shardId, transact.tag(), stampMs, logged).encode(), true));
         } else {
             pending.respond(rejection);
         }
+    }
+
+    /**
+     * Returns a rejection unless the transaction's {@link Txn.Test#ABSENT_SINCE} conditions hold at the end of the log.
+     * A node that is not an established leader passes this check, because {@link #proposeWithTimestamp} rejects it.
+     */
+    private @Nullable Refused checkAbsentSince(int groupId, int shardId, Request.Transact transact) {
+        if (!raft.isLeaderWithNoopApplied(groupId)) {
+            return null;
+        }
+        KvStateMachine machine = groups.stateMachine(groupId);
+        int unappliedCount = (int) (raft.replicaStatus(groupId).lastLogIndex() - machine.lastApplied());
+        List<Entry> backlog = unappliedCount == 0 ? List.of() : raft.logTail(groupId, unappliedCount);
+        return machine.mayProposeAbsentSince(shardId, transact, backlog)
+                ? null
+                : new Refused(Code.CONFLICT, Txn.KEY_MAY_HAVE_EXISTED, 0);
     }
 
     /**

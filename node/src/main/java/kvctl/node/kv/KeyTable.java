@@ -90,7 +90,8 @@ final class KeyTable {
         return null;
     }
 
-    private byte @Nullable [] readStoredRow(byte[] key) {
+    /** Returns the row of a key even if it has expired, or null if there is none. */
+    byte @Nullable [] readStoredRow(byte[] key) {
         byte[] row = kv.get(key);
         hasSeenLargeRow |= row != null && row.length > MemoryBudget.MAX_SMALL_BYTES;
         return row == null ? null : rows.verifyChecksum(key, row);

@@ -1,5 +1,6 @@
 package kvctl.node.kv;
 
+import kvctl.protocol.Request;
 import com.dynatrace.hash4j.hashing.HashStream64;
 import com.dynatrace.hash4j.hashing.Hashing;
 import java.util.ArrayList;
@@ -173,6 +174,16 @@ public final class KvStateMachine implements StateMachine {
     public WriteApplier writes() {
         reloadIfTablesReplaced();
         return writes;
+    }
+
+    /**
+     * Returns whether the leader may propose a transaction that has {@code ABSENT_SINCE} conditions.
+     *
+     * @param backlog the entries that will be applied before the transaction
+     */
+    public boolean mayProposeAbsentSince(int shardId, Request.Transact transact, List<Entry> backlog) {
+        reloadIfTablesReplaced();
+        return new AbsentSinceCheck(keys, shards.getOrDefault(shardId), transact).allowsProposal(sessions, backlog);
     }
 
     /** Limits the memory for cached sessions and TTL filters. */

@@ -50,6 +50,15 @@ final class ScanPageReader implements RowVisitor {
      * @param timeMs the shard time from which remaining TTLs are calculated
      */
     record ShardRange(byte[] prefix, long expiryCutoffMs, long timeMs, long versionFloor) {
+        boolean isExpired(byte[] row) {
+            return KvRowCodec.expiryMs(row) <= expiryCutoffMs;
+        }
+
+        /** Returns the TTL to report for a row that has not expired. */
+        long ttlMs(byte[] row) {
+            return KvRowCodec.remainingTtlMs(row, timeMs);
+        }
+
         boolean contains(byte[] key) {
             return key.length >= prefix.length && Arrays.equals(key, 0, prefix.length, prefix, 0, prefix.length);
         }
@@ -86,7 +95,7 @@ final class ScanPageReader implements RowVisitor {
             nextKey = Arrays.copyOfRange(key, ShardMetadata.PREFIX_BYTES, key.length);
             return false;
         }
-        if (KvRowCodec.expiryMs(rows.verifyChecksum(key, row)) <= range.expiryCutoffMs) {
+        if (range.isExpired(rows.verifyChecksum(key, row))) {
             skippedBytes += ROW_OVERHEAD_BYTES + row.length;
             return true;
         }
@@ -99,7 +108,7 @@ final class ScanPageReader implements RowVisitor {
                     plainKey,
                     KvRowCodec.value(row),
                     KvRowCodec.version(row, range.versionFloor),
-                    KvRowCodec.remainingTtlMs(row, range.timeMs)));
+                    range.ttlMs(row)));
         }
         return true;
     }

@@ -1,5 +1,6 @@
 package kvctl.node.kv;
 
+import kvctl.protocol.Limits;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.node.kv.command.ClockTickCommand;
@@ -56,15 +57,24 @@ public final class ShardClocks {
     }
 
     /**
-     * Returns whether the key's TTL has elapsed but the key is still visible, because the shard clock has not been
-     * advanced yet.
+     * Returns whether the TTL of any of the keys has elapsed although that key is still visible, because the shard clock
+     * has not been advanced yet. It reads no more rows than one request may.
      */
-    public boolean isKeyExpiryOverdue(int shardId, byte[] key) {
+    public boolean isAnyExpiryOverdue(int shardId, List<byte[]> plainKeys) {
         ShardMetadata shard = shards.getOrDefault(shardId);
         long timeMs = shard.estimateShardClockMs(nowMs);
-        return shard.nextExpiryMs <= timeMs
-                && shard.isServed()
-                && KvRowCodec.expiryMs(keys.read(shard, ShardMetadata.rowKey(shardId, key))) <= timeMs;
+        if (shard.nextExpiryMs > timeMs || !shard.isServed()) {
+            return false;
+        }
+        long bytes = 0;
+        for (int i = 0; i < plainKeys.size() && bytes <= Limits.MAX_TXN_ACCESSED_BYTES; i++) {
+            byte[] row = keys.read(shard, ShardMetadata.rowKey(shardId, plainKeys.get(i)));
+            if (KvRowCodec.expiryMs(row) <= timeMs) {
+                return true;
+            }
+            bytes += keys.rowBytes(shard, plainKeys.get(i));
+        }
+        return false;
     }
 
     /**

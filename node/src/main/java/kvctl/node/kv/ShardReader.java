@@ -1,5 +1,6 @@
 package kvctl.node.kv;
 
+import kvctl.protocol.ByteSizeFormat;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -24,6 +25,9 @@ public final class ShardReader {
 
     /** The work of positioning a cursor in one shard of a merged scan, expressed in bytes. */
     private static final long SEEK_COST_BYTES = 4 << 10;
+
+    /** The work of looking up one of several keys, expressed in bytes. */
+    private static final long LOOKUP_COST_BYTES = 200;
 
     private final int groupId;
     private final GroupTables tables;
@@ -80,6 +84,38 @@ public final class ShardReader {
         };
     }
 
+    /**
+     * Reads several keys from the currently applied state, like {@link #get}.
+     *
+     * @return {@link Response.Page}, or {@link Response.Refused} with WRONG_GROUP, or with BAD_REQUEST if the rows are
+     *     too large
+     */
+    public Response getMany(int shardId, Request.GetMany request) {
+        ShardMetadata shard = shards.getOrDefault(shardId);
+        if (!shard.isServed()) {
+            return shard.wrongGroupResponse();
+        }
+        shard.local.reads++;
+        ShardRange range = rangeOf(shard, EMPTY);
+        List<Response.Row> found = new ArrayList<>();
+        long maxBytes = request.includesValues() ? Limits.MAX_ENTRY_BYTES : Limits.MAX_TXN_ACCESSED_BYTES;
+        long bytes = 0;
+        for (byte[] key : request.keys()) {
+            byte[] row = keys.readStoredRow(ShardMetadata.rowKey(shardId, key));
+            int rowBytes = row == null ? 0 : key.length + row.length;
+            bytes += rowBytes;
+            totalBytesServed += LOOKUP_COST_BYTES + rowBytes;
+            if (bytes > maxBytes) {
+                String message = "One read can access at most " + ByteSizeFormat.format(maxBytes) + " in a shard.";
+                return new Response.Refused(Response.Code.BAD_REQUEST, message, 0);
+            } else if (row != null && !range.isExpired(row)) {
+                byte[] value = request.includesValues() ? KvRowCodec.value(row) : EMPTY;
+                found.add(new Response.Row(key, value, shard.keyVersionOf(row), range.ttlMs(row)));
+            }
+        }
+        return new Response.Page(found, false, shard.version, groupId, tables.lastApplied());
+    }
+
     /** Returns the size of a key's row without reading it, or 0 if there is none. */
     public int storedBytes(int shardId, byte[] key) {
 
@@ -97,6 +133,11 @@ public final class ShardReader {
             return Prefetch.NONE;
         } else if (request instanceof Request.Get get) {
             return kv.prefetch(ShardMetadata.rowKey(Shards.forKey(get.key(), shardCount), get.key()));
+        } else if (request instanceof Request.GetMany get) {
+            int shardId = Shards.forKey(get.key(), shardCount);
+            ArrayDeque<Prefetch> pending = new ArrayDeque<>();
+            get.keys().forEach(key -> pending.add(kv.prefetch(ShardMetadata.rowKey(shardId, key))));
+            return allOf(pending);
         } else if (request instanceof Request.MergedScan scan) {
             return prefetchPage(scan.shardIds(), scan.prefix(), scan.from(), scan.limit());
         } else if (request instanceof Request.Scan scan
@@ -120,6 +161,10 @@ public final class ShardReader {
                             limit / parts,
                             ScanPageReader.storedBytesOfPage(Limits.TARGET_PAGE_BYTES) / parts)));
         }
+        return allOf(pending);
+    }
+
+    private static Prefetch allOf(ArrayDeque<Prefetch> pending) {
         return () -> {
             pending.removeIf(Prefetch::isDone);
             return pending.isEmpty();

@@ -131,6 +131,7 @@ final class TxnExecutor {
             case VALUE_IS_NOT -> !key.hasValue(condition.value());
             case TTL_BELOW -> key.exists() && ttlMs < condition.number();
             case TTL_ABOVE -> key.exists() && ttlMs > condition.number();
+            case ABSENT_SINCE -> throw new IllegalStateException("only the leader can check " + condition.test());
         };
     }
 

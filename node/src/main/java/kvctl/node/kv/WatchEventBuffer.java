@@ -1,5 +1,7 @@
 package kvctl.node.kv;
 
+import java.util.Set;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -245,6 +247,9 @@ public final class WatchEventBuffer {
         private long completeAfter;
 
         private long lastVersion;
+
+        /** No key has been deleted or has expired after this version. */
+        private long lastRemovalVersion;
         private @Nullable Listener listener;
 
         /**
@@ -254,6 +259,7 @@ public final class WatchEventBuffer {
         ShardEventBuffer(long version) {
             completeAfter = version;
             lastVersion = version;
+            lastRemovalVersion = version;
         }
 
         private void addNewest(BufferedEvent event) {
@@ -263,6 +269,9 @@ public final class WatchEventBuffer {
             }
             newest = event;
             lastVersion = event.version;
+            if (event.kind == KeyEvent.Kind.DELETE || event.kind == KeyEvent.Kind.EXPIRE) {
+                lastRemovalVersion = event.version;
+            }
         }
 
         private void removeOldest(BufferedEvent event) {
@@ -290,6 +299,24 @@ public final class WatchEventBuffer {
         /** Returns whether the shard has reached this version, and no event after it is missing. */
         public boolean covers(long version) {
             return version >= completeAfter && version <= lastVersion;
+        }
+
+        /**
+         * Returns false if none of the given keys, which are all missing now, has been written after {@code version}.
+         * The result is true if the events that would show this have been evicted.
+         */
+        boolean mayHaveExistedAfter(long version, Set<ByteBuffer> missingKeys) {
+            if (version >= lastRemovalVersion && version <= lastVersion) {
+                return false;
+            }
+            for (BufferedEvent each = newest; each != null && each.version > version; each = each.previousInShard) {
+                if (each.kind == KeyEvent.Kind.PUT
+                        && missingKeys.contains(
+                                ByteBuffer.wrap(each.keyArray, each.keyStart, each.keyEnd - each.keyStart))) {
+                    return true;
+                }
+            }
+            return !covers(version);
         }
 
         /** Returns whether there are events after this version, and none of them is missing. */
