@@ -190,7 +190,7 @@ final class GatewayTimeoutTest {
 
     @Test
     void E10_partiallyAppliedMultiKeyCommandReportsUnknownOutcome() throws Exception {
-        start("{ g1: [n1], g2: [n2] }", "1s");
+        start("{ g1: [n1], g2: [n2] }", "1s\nredis_split_mset: true");
         String remoteKey = "{0}far";
         String localKey = "{3}near"; // This key belongs to the group on n1.
         try (Jedis jedis = connectJedis(20_000)) {

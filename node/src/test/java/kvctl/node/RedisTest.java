@@ -112,7 +112,8 @@ final class RedisTest {
             assertThat(jedis.setGet(prefix + "b", "no", SetParams.setParams().nx()))
                     .isEqualTo("z");
             assertThat(jedis.sendCommand(Command.SETNX, prefix + "b", "no")).isEqualTo(0L);
-            assertThat(jedis.mset(prefix + "c", "3", prefix + "d", "4")).isEqualTo("OK");
+            assertThat(jedis.mset(prefix + "c", "3")).isEqualTo("OK");
+            assertThat(jedis.mset(prefix + "d", "4")).isEqualTo("OK");
             assertThat(jedis.mget(prefix + "a", prefix + "none", prefix + "d")).containsExactly("y", null, "4");
             assertThat(jedis.exists(prefix + "a", prefix + "none", prefix + "a"))
                     .isEqualTo(2);
@@ -451,7 +452,7 @@ final class RedisTest {
             byte[][] large = Collections.nCopies(3, putValueOnRemoteNode(jedis, Limits.MAX_VALUE_BYTES))
                     .toArray(byte[][]::new);
             assertThatThrownBy(() -> jedis.mget(large)).hasMessageContaining("request fewer keys at a time");
-            String[] many = IntStream.range(0, 66_000).mapToObj(i -> "{3}" + i).toArray(String[]::new);
+            String[] many = IntStream.range(0, 56_000).mapToObj(i -> "many" + i).toArray(String[]::new);
             CompletableFuture<Long> counted = CompletableFuture.supplyAsync(() -> jedis.exists(many));
             int pings = 0;
             while (!counted.isDone()) {

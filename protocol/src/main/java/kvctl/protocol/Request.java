@@ -159,7 +159,9 @@ public sealed interface Request {
 
         @Override
         public int payloadBytes() {
-            return keys.stream().mapToInt(key -> KEY_OVERHEAD_BYTES + key.length).sum();
+            return keys.stream()
+                    .mapToInt(key -> KEY_OVERHEAD_BYTES + key.length)
+                    .sum();
         }
 
         @Override
@@ -460,7 +462,8 @@ public sealed interface Request {
 
         @Override
         public int leastVersion() {
-            return (AbsoluteExpiry.isUsedBy(rows) ? Feature.ABSOLUTE_EXPIRY : Feature.RESTORE_WITH_NEW_VERSIONS).version();
+            return (AbsoluteExpiry.isUsedBy(rows) ? Feature.ABSOLUTE_EXPIRY : Feature.RESTORE_WITH_NEW_VERSIONS)
+                    .version();
         }
 
         @Override

@@ -280,7 +280,8 @@ final class RequestCodec {
             case POLL_STREAM -> WatchCodec.readPoll(in);
             case INTERRUPT_POLL -> WatchCodec.readInterrupt(in);
             case MERGED_SCAN -> readMergedScan(in);
-            case GET_MANY -> new Request.GetMany(in.readList(1, Request.GetMany.MAX_KEYS, BytesReader::bytes), in.bool());
+            case GET_MANY ->
+                new Request.GetMany(in.readList(1, Request.GetMany.MAX_KEYS, BytesReader::bytes), in.bool());
             case RESTORE, RESTORE_WITH_TTLS ->
                 new Request.Restore(
                         readRequestId(in),

@@ -1,6 +1,5 @@
 package kvctl.node.core;
 
-import kvctl.protocol.Txn;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
@@ -20,6 +19,7 @@ import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
+import kvctl.protocol.Txn;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 import kvctl.storage.common.Prefetch;
@@ -257,7 +257,8 @@ final class ReadHandler implements RequestCallback.Handler {
         if (pending.request().op() == Op.GET) {
             byte[] key = pending.request().key();
             int shardId = shardIdOfRead(pending.request());
-            return !(pending.request() instanceof Request.GetMany get && get.keys().size() > 1)
+            return !(pending.request() instanceof Request.GetMany get
+                            && get.keys().size() > 1)
                     && (scheduler.canReadDisk() || machine.reader().isInMemory(shardId, key))
                     && machine.reader().storedBytes(shardId, key) <= smallValueBytes;
         }

@@ -1,6 +1,5 @@
 package kvctl.node.core;
 
-import kvctl.raft.Entry;
 import java.util.List;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
@@ -26,6 +25,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.protocol.Txn;
 import kvctl.raft.CompletionCallback;
+import kvctl.raft.Entry;
 import kvctl.raft.MultiRaft;
 import org.jspecify.annotations.Nullable;
 

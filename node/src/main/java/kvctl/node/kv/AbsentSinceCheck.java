@@ -62,11 +62,14 @@ final class AbsentSinceCheck {
         Map<Long, Set<ByteBuffer>> keysByVersion = new HashMap<>();
         for (Map.Entry<ByteBuffer, Long> each : versions.entrySet()) {
             // A row that is not newer belongs to a key that had expired, and has not been deleted yet.
-            byte[] row = keys.readStoredRow(ShardMetadata.rowKey(shard.id, each.getKey().array()));
+            byte[] row = keys.readStoredRow(
+                    ShardMetadata.rowKey(shard.id, each.getKey().array()));
             if (shard.keyVersionOf(row) > each.getValue()) {
                 return false;
             }
-            keysByVersion.computeIfAbsent(each.getValue(), version -> new HashSet<>()).add(each.getKey());
+            keysByVersion
+                    .computeIfAbsent(each.getValue(), version -> new HashSet<>())
+                    .add(each.getKey());
         }
         return keysByVersion.entrySet().stream()
                 .noneMatch(each -> shard.local.events.mayHaveExistedAfter(each.getKey(), each.getValue()));
@@ -89,9 +92,11 @@ final class AbsentSinceCheck {
         if (command.shardId() != shard.id || command.tag().equals(tag)) {
             return false;
         } else if (command instanceof TxnCommand txn) {
-            return txn.txn().writes().stream().anyMatch(write -> canCreateKey(write.action()) && isWatched(write.key()));
+            return txn.txn().writes().stream()
+                    .anyMatch(write -> canCreateKey(write.action()) && isWatched(write.key()));
         }
-        boolean isDelete = command instanceof WriteCommand write && write.write().op() == Op.DELETE;
+        boolean isDelete =
+                command instanceof WriteCommand write && write.write().op() == Op.DELETE;
         return !isDelete && command.keys().stream().anyMatch(this::isWatched);
     }
 

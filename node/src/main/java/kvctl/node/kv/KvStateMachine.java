@@ -1,6 +1,5 @@
 package kvctl.node.kv;
 
-import kvctl.protocol.Request;
 import com.dynatrace.hash4j.hashing.HashStream64;
 import com.dynatrace.hash4j.hashing.Hashing;
 import java.util.ArrayList;
@@ -16,6 +15,7 @@ import kvctl.node.kv.command.ShardFormatUpgradeCommand;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.protocol.Feature;
 import kvctl.protocol.ProtocolException;
+import kvctl.protocol.Request;
 import kvctl.raft.Entry;
 import kvctl.raft.Invariant;
 import kvctl.raft.StateMachine;

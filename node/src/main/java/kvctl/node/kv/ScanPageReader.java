@@ -105,10 +105,7 @@ final class ScanPageReader implements RowVisitor {
         if (!bounds.countOnly) {
             byte[] plainKey = Arrays.copyOfRange(key, ShardMetadata.PREFIX_BYTES, key.length);
             pageRows.add(new Response.Row(
-                    plainKey,
-                    KvRowCodec.value(row),
-                    KvRowCodec.version(row, range.versionFloor),
-                    range.ttlMs(row)));
+                    plainKey, KvRowCodec.value(row), KvRowCodec.version(row, range.versionFloor), range.ttlMs(row)));
         }
         return true;
     }

@@ -1,9 +1,9 @@
 package kvctl.node.kv;
 
-import kvctl.protocol.Limits;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.node.kv.command.ClockTickCommand;
+import kvctl.protocol.Limits;
 
 /**
  * The clocks of a group's shards at one moment, as estimated by one replica. The leader uses them to timestamp log

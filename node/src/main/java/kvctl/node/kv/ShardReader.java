@@ -1,12 +1,12 @@
 package kvctl.node.kv;
 
-import kvctl.protocol.ByteSizeFormat;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongSupplier;
 import kvctl.node.kv.ScanPageReader.ShardRange;
+import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;

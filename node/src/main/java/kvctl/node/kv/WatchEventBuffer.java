@@ -1,11 +1,11 @@
 package kvctl.node.kv;
 
-import java.util.Set;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.function.BiPredicate;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
@@ -250,6 +250,7 @@ public final class WatchEventBuffer {
 
         /** No key has been deleted or has expired after this version. */
         private long lastRemovalVersion;
+
         private @Nullable Listener listener;
 
         /**

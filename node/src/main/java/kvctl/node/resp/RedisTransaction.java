@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.function.BiFunction;
+import kvctl.client.Result;
 import kvctl.node.gateway.Gateway;
 import kvctl.node.memory.MemoryReservation;
 import kvctl.node.resp.command.Key;
@@ -16,7 +17,6 @@ import kvctl.node.resp.command.OptimisticTxn;
 import kvctl.node.resp.command.OptimisticTxnRunner;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
-import kvctl.node.resp.command.RespWriter;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
 import org.jspecify.annotations.Nullable;
@@ -44,15 +44,15 @@ final class RedisTransaction {
             RedisCommand.PUBLISH);
 
     private static final Reply QUEUED = Reply.ofSimpleString("QUEUED");
-    private static final Reply WATCHED_KEY_CHANGED = RespWriter::writeNilArray;
+
     private static final String PREVIOUS_ERRORS_ABORT = "EXECABORT Transaction discarded because of previous errors.";
 
     private final Gateway gateway;
     private final Runnable onTimeout;
     private final List<QueuedCommand> commands = new ArrayList<>();
 
-    /** The version of each watched key, or null until the version has been read. */
-    private final Map<Key, Long> watched = new LinkedHashMap<>();
+    /** The condition that holds while each watched key is unchanged, or null until the key has been read. */
+    private final Map<Key, Txn.Condition> watched = new LinkedHashMap<>();
 
     private final List<byte[]> keys = new ArrayList<>();
     private boolean inMulti;
@@ -225,11 +225,16 @@ final class RedisTransaction {
     }
 
     /**
-     * Records the version of a watched key. Only the first version is kept, because a later {@code WATCH} must not hide
+     * Records the result of reading a watched key. Only the first one is kept, because a later {@code WATCH} must not hide
      * a change.
      */
-    void recordWatchedVersion(byte[] key, long version) {
-        watched.putIfAbsent(new Key(key), version);
+    void recordWatchedKey(byte[] key, Result read) {
+        watched.putIfAbsent(
+                new Key(key),
+                read.done()
+                        ? Txn.Condition.version(key, read.version())
+                        : new Txn.Condition(
+                                Txn.Test.ABSENT_SINCE, key, read.response().shardVersion(), new byte[0]));
     }
 
     /**
@@ -259,8 +264,8 @@ final class RedisTransaction {
      * has changed.
      */
     private Reply runAttempt(OptimisticTxn txn, Reply[] replies) {
-        if (watched.containsValue(null) || !txn.keysHaveVersions(watched)) {
-            return WATCHED_KEY_CHANGED;
+        if (watched.containsValue(null) || !txn.checkWatchedKeys(watched.values())) {
+            return Reply.WATCHED_KEY_CHANGED;
         }
         long repliedBytes = 0;
         for (int i = 0; i < replies.length && !txn.isRejected(); i++) {

@@ -43,7 +43,8 @@ final class AbsentSinceTest {
     @Test
     void writesThatHaveNotBeenAppliedYetCount() {
         node.send(put(OTHER_KEY));
-        assertThat(node.send(put(KEY), put(OTHER_KEY), delete(KEY), watch()).getLast()).isEqualTo(REJECTED);
+        assertThat(node.send(put(KEY), put(OTHER_KEY), delete(KEY), watch()).getLast())
+                .isEqualTo(REJECTED);
 
         Request exec = watch();
         node.send(put(KEY));
@@ -66,7 +67,8 @@ final class AbsentSinceTest {
         Request exec = watch();
         node.send(put(OTHER_KEY), delete(OTHER_KEY));
 
-        assertThat(node.send(put(OTHER_KEY), delete(OTHER_KEY), delete(KEY), exec).getLast())
+        assertThat(node.send(put(OTHER_KEY), delete(OTHER_KEY), delete(KEY), exec)
+                        .getLast())
                 .isInstanceOf(Response.Committed.class);
         assertThat(node.core().dataVersion()).isEqualTo(DataVersion.BASELINE);
     }

@@ -7,6 +7,9 @@ import kvctl.protocol.Txn;
 enum CommitFailure {
     /** Nothing was written, because an increment found a value that is not an integer or would have overflowed. */
     INCREMENT_REJECTED,
+    /** Nothing was written, because a watched key that was missing may have been created. */
+    WATCHED_KEY_CHANGED,
+
     /** Nothing was written, because of the cluster's state: for example, an older node does not support transactions. */
     CLUSTER_CONFLICT,
     /** Any other failure, including every failure after which the transaction may have been applied. */
@@ -14,7 +17,7 @@ enum CommitFailure {
 
     /**
      * Classifies a commit failure by the code, outcome and message of its {@link KvException}. The protocol has no
-     * error code for a rejected increment, so the message identifies it. The whole message must match, because other
+     * error code for a rejected increment or a watched key, so the message identifies them. The whole message must match, because other
      * messages can quote a user's key.
      */
     static CommitFailure classify(KvException.Code code, KvException.Outcome outcome, String message) {
@@ -24,7 +27,7 @@ enum CommitFailure {
         return switch (code) {
             case BAD_REQUEST ->
                 Txn.NO_INTEGER.equals(message) || Txn.OVERFLOW.equals(message) ? INCREMENT_REJECTED : OTHER;
-            case CONFLICT -> CLUSTER_CONFLICT;
+            case CONFLICT -> Txn.KEY_MAY_HAVE_EXISTED.equals(message) ? WATCHED_KEY_CHANGED : CLUSTER_CONFLICT;
             default -> OTHER;
         };
     }

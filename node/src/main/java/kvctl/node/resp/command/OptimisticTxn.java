@@ -2,6 +2,7 @@ package kvctl.node.resp.command;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -39,6 +40,9 @@ public final class OptimisticTxn {
     private final Set<Key> missingKeys = new LinkedHashSet<>();
     private final Map<Key, BufferedWrite> changes = new LinkedHashMap<>();
     private final List<Condition> assumptions = new ArrayList<>();
+    /** The conditions that replace the version checks of watched keys that were read and are missing. */
+    private final Map<Key, Condition> absenceChecks = new LinkedHashMap<>();
+
     private final List<Write> messages = new ArrayList<>();
     private byte @Nullable [] firstKey;
     private long workBytes;
@@ -180,17 +184,15 @@ public final class OptimisticTxn {
     }
 
     /**
-     * Returns true if the keys have the given versions, where 0 means that the key does not exist. Must be called
-     * before any command runs.
+     * Returns true if the conditions of all watched keys hold. Must be called before any command runs.
      *
      * @throws AttemptAbortedException if a key must be fetched first, or the transaction is rejected
      */
-    public boolean keysHaveVersions(Map<Key, Long> versions) {
+    public boolean checkWatchedKeys(Collection<Condition> conditions) {
         if (!maySpeculate) {
-            abortUnlessFetched(versions.keySet().stream().map(Key::bytes).toList());
+            abortUnlessFetched(conditions.stream().map(Condition::key).toList());
         }
-        return versions.entrySet().stream()
-                .allMatch(each -> checkCondition(Condition.version(each.getKey().bytes(), each.getValue())));
+        return conditions.stream().allMatch(this::checkCondition);
     }
 
     long wallClockMs() {
@@ -254,7 +256,17 @@ public final class OptimisticTxn {
             case VALUE_IS_NOT -> !Arrays.equals(value(key), condition.value());
             case TTL_BELOW -> exists(key) && ttlMsOrMax(key) < condition.number();
             case TTL_ABOVE -> exists(key) && ttlMsOrMax(key) > condition.number();
+            case ABSENT_SINCE -> isAbsentSince(condition);
         };
+    }
+
+    /** A read shows only that the key is missing now, so the condition must be checked on commit too. */
+    private boolean isAbsentSince(Condition condition) {
+        boolean isAbsent = !exists(condition.key());
+        if (isAbsent) {
+            absenceChecks.put(new Key(condition.key()), condition);
+        }
+        return isAbsent;
     }
 
     private long ttlMsOrMax(byte[] key) {
@@ -386,7 +398,8 @@ public final class OptimisticTxn {
      * observed at a single point in time.
      */
     boolean canSkipCommit() {
-        boolean isConsistent = failedAssumption >= 0 || assumptions.isEmpty() && readKeys.size() <= 1;
+        boolean isConsistent =
+                failedAssumption >= 0 || assumptions.isEmpty() && absenceChecks.isEmpty() && readKeys.size() <= 1;
         return isConsistent && changes.isEmpty() && messages.isEmpty();
     }
 
@@ -411,8 +424,8 @@ public final class OptimisticTxn {
      */
     Txn buildTxn() {
         List<Condition> conditions = new ArrayList<>(assumptions);
-        readKeys.forEach(mapKey -> conditions.add(
-                Condition.version(mapKey.bytes(), fetched.get(mapKey).version())));
+        readKeys.forEach(mapKey -> conditions.add(absenceChecks.getOrDefault(
+                mapKey, Condition.version(mapKey.bytes(), fetched.get(mapKey).version()))));
         List<Write> writes = new ArrayList<>();
         changes.forEach((mapKey, change) -> appendWrites(mapKey, change, writes));
         writes.addAll(messages);

@@ -17,6 +17,7 @@ import kvctl.client.Result;
 import kvctl.node.gateway.Gateway;
 import kvctl.node.memory.MemoryReservation;
 import kvctl.protocol.Ack;
+import kvctl.protocol.Feature;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
@@ -51,6 +52,9 @@ public final class OptimisticTxnRunner {
 
     private Function<OptimisticTxn, Reply> work;
     private boolean maySpeculate = true;
+    /** True once a node of an older release has prevented a request of protocol version 16. */
+    private boolean hasOlderNodes;
+
     private boolean holdsKeyLock;
     private int conflicts;
     private int fetchedBytes;
@@ -161,7 +165,7 @@ public final class OptimisticTxnRunner {
     }
 
     private CompletableFuture<Reply> commit(OptimisticTxn attempt, Reply reply) {
-        Txn txn = attempt.buildTxn();
+        Txn txn = hasOlderNodes ? toOlderProtocol(attempt.buildTxn()) : attempt.buildTxn();
         // A short command can produce a 4 MiB value, so reserve memory for that value as if the client had sent it
         // (HAZARDS A1).
         long growthBytes = txn.bytes() - requestBytes;
@@ -177,7 +181,7 @@ public final class OptimisticTxnRunner {
                 .handle((result, thrown) -> {
                     reservation.release();
                     if (thrown != null) {
-                        return handleCommitFailure(KvClient.failure(thrown));
+                        return handleCommitFailure(txn, KvClient.failure(thrown));
                     }
                     if (!result.done()) {
                         return handleFailedCondition(
@@ -217,12 +221,25 @@ public final class OptimisticTxnRunner {
      * propagates other failures. An attempt that reads its keys can identify the failing increment, and may reduce to a
      * plain CAS on a cluster that does not accept transactions.
      */
-    private CompletableFuture<Reply> handleCommitFailure(KvException failure) {
+    private CompletableFuture<Reply> handleCommitFailure(Txn txn, KvException failure) {
         return switch (CommitFailure.classify(failure.code(), failure.outcome(), failure.getMessage())) {
-            case INCREMENT_REJECTED, CLUSTER_CONFLICT ->
+            case WATCHED_KEY_CHANGED -> completedFuture(Reply.WATCHED_KEY_CHANGED);
+            case INCREMENT_REJECTED ->
                 maySpeculate ? retryWithoutSpeculation() : CompletableFuture.failedFuture(failure);
+            case CLUSTER_CONFLICT -> {
+                if (txn.leastVersion() > Feature.TRANSACTIONS.version()) {
+                    hasOlderNodes = true;
+                    yield runAttempt();
+                }
+                yield maySpeculate ? retryWithoutSpeculation() : CompletableFuture.failedFuture(failure);
+            }
             case OTHER -> CompletableFuture.failedFuture(failure);
         };
+    }
+
+    /** Returns the transaction that an older release would send, so that commands work during a rolling upgrade. */
+    private static Txn toOlderProtocol(Txn txn) {
+        return txn.withoutAbsentSinceConditions();
     }
 
     private CompletableFuture<Reply> retryWithoutSpeculation() {

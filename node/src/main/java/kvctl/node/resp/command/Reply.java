@@ -14,6 +14,9 @@ public interface Reply {
     Reply OK = ofSimpleString("OK");
     Reply NIL = new NilReply();
 
+    /** The reply to an {@code EXEC} that was aborted because of a watched key. */
+    Reply WATCHED_KEY_CHANGED = RespWriter::writeNilArray;
+
     /** The error for a command whose reply does not fit in the memory budget. */
     Reply RESPONSE_BUDGET_EXCEEDED = error("TRYAGAIN too many replies are waiting to be read");
 
