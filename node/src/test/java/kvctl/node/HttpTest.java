@@ -380,7 +380,7 @@ final class HttpTest {
                         response -> Arrays.equals(response.body(), new byte[] {'7'}));
         assertThat(stale.statusCode()).isEqualTo(200);
         assertThat(stale.headers().firstValue("kvctl-read").orElseThrow()).startsWith("stale; term=");
-        assertThat(send(CLIENT, "GET", uri(follower, path + "?read=lease"), null)
+        assertThat(send(CLIENT, "GET", uri(follower, path + "?read=lease&route=redirect"), null)
                         .statusCode())
                 .isEqualTo(307);
         assertThat(httpGetBody(1, "/get?key=a&read=never")).startsWith("read must be linearizable, lease, stale or");

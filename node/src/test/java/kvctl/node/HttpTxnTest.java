@@ -135,6 +135,9 @@ final class HttpTxnTest {
             {'then': [{'op': 'put', 'key': 'a'}]}                   | then[0] has no value
             {'then': [{'op': 'put', 'key': 'a', 'value': null}]}    | not a string or a number
             {'then': [{'op': 'expire', 'key': 'a', 'ttl': 0}]}      | not a time such as
+            {'then': [{'op': 'delete', 'key': 'a\\ud83d'}]}          | The key of then[0] has an unpaired surrogate
+            {'then': [{'op': 'put', 'key': 'a', 'value': '\\udc00'}]} | The value of then[0] has an unpaired surrogate
+            {'if': [{'key': 'a', 'value': '\\ud83dx'}]}              | The value of if[0] has an unpaired surrogate
             {'if': [{'key': 'a', 'version': 0}, {'key': 'b', 'version': 0}]} | 'a' is in shard 7 and 'b' in shard 1
             """)
     void invalidTransactionIsRejectedWithReason(String json, String cause) throws Exception {
@@ -153,6 +156,18 @@ final class HttpTxnTest {
             """)
     void invalidUrlIsRejectedWithReason(String path, String expected) throws Exception {
         assertThat(httpGet(path)).startsWith(expected);
+    }
+
+    @Test
+    void everyNodeServesAKeyUnderV1WithoutARedirect() throws Exception {
+        assertThat(httpGet("/set?key=anywhere&value=1")).isEqualTo("200 ok");
+        try (HttpClient client = HttpClient.newHttpClient()) {
+            for (int nodeId : cluster.runningNodeIds()) {
+                URI uri = URI.create("http://" + cluster.node(nodeId).address() + "/v1/kv/anywhere");
+                assertThat(HttpRetries.sendForStatusAndBody(client, HttpRequest.newBuilder(uri)))
+                        .isEqualTo("200 1");
+            }
+        }
     }
 
     @Test

@@ -86,6 +86,9 @@ final class ClientErrors {
     }
 
     private static String credentialsHint(String problem) {
+        if (problem.contains(RefusalText.OTHER_USER)) {
+            return "if you meant a cluster of your own, start it on other ports: kvctl cluster up --base-port PORT";
+        }
         return problem.contains(Tls.EXPIRED)
                 ? "renew the nodes' certificates with kvctl cluster certs -f FILE --days 365, and restart the nodes with --at-once"
                 : "the user who started the cluster has its token and certificates: --token-file FILE, --tls DIR";

@@ -14,6 +14,9 @@ public final class RefusalText {
     /** Occurs in every refusal for a missing or insufficient token, and in no other refusal with the same code. */
     public static final String TOKEN = "token";
 
+    /** Follows the name of a node that refuses a user of its machine who has no token and does not own it. */
+    public static final String OTHER_USER = " belongs to another user of this machine";
+
     /** Ends the refusal of a request that has not reached the node's loop, which may therefore be stalled. */
     public static final String QUEUE_FULL = " has too many waiting requests.";
 

@@ -20,10 +20,9 @@ import kvctl.text.AccessTokenParser;
 public final class AccessPolicy {
 
     /**
-     * The policy that allows every client to do everything. It is for nodes without tokens, which listen only on
-     * loopback.
+     * The policy that allows a client to do everything. It is for nodes without tokens, which listen only on loopback.
      */
-    public static final AccessPolicy OPEN = new AccessPolicy("", "", "");
+    public static final AccessPolicy OPEN = new AccessPolicy(List.of(), List.of(), List.of(), false);
 
     /** The permissions of a connection. Each role includes the permissions of the roles declared before it. */
     public enum Role {
@@ -45,11 +44,23 @@ public final class AccessPolicy {
     private final List<String> adminTokens;
     private final List<String> dataTokens;
     private final List<String> readTokens;
+    private final boolean isForOtherUsers;
 
-    private AccessPolicy(String adminTokens, String dataTokens, String readTokens) {
-        this.adminTokens = AccessTokenParser.parseAllTokens(adminTokens);
-        this.dataTokens = AccessTokenParser.parseAllTokens(dataTokens);
-        this.readTokens = AccessTokenParser.parseAllTokens(readTokens);
+    private AccessPolicy(List<String> adminTokens, List<String> dataTokens, List<String> readTokens, boolean isForOtherUsers) {
+        this.adminTokens = adminTokens;
+        this.dataTokens = dataTokens;
+        this.readTokens = readTokens;
+        this.isForOtherUsers = isForOtherUsers;
+    }
+
+    /** Returns the policy for the other users of the node's machine, who get a role only with a valid token. */
+    AccessPolicy forOtherUsers() {
+        return new AccessPolicy(adminTokens, dataTokens, readTokens, true);
+    }
+
+    /** Returns whether this policy applies to a user of the node's machine who does not own the node. */
+    public boolean isForOtherUsers() {
+        return isForOtherUsers;
     }
 
     /**
@@ -78,7 +89,7 @@ public final class AccessPolicy {
      * @throws IOException if a read token is also a token of another role, so that it would not be read-only
      */
     public static AccessPolicy fromTokens(String adminTokens, String dataTokens, String readTokens) throws IOException {
-        AccessPolicy policy = new AccessPolicy(adminTokens, dataTokens, readTokens);
+        AccessPolicy policy = new AccessPolicy(AccessTokenParser.parseAllTokens(adminTokens), AccessTokenParser.parseAllTokens(dataTokens), AccessTokenParser.parseAllTokens(readTokens), false);
         for (String token : policy.readTokens) {
             Role role = policy.roleOf(token);
             if (role != Role.READ) {
@@ -95,6 +106,9 @@ public final class AccessPolicy {
      * @param token the token as the client sent it, or an empty string if it sent none
      */
     public Role roleOf(String token) {
+        if (isForOtherUsers && (token.isEmpty() || adminTokens.isEmpty())) {
+            return Role.NOBODY;
+        }
         if (adminTokens.isEmpty() || matchesAnyToken(token, adminTokens)) {
             return Role.ADMIN;
         }

@@ -1,7 +1,9 @@
 package kvctl.node.gateway;
 
+import io.netty.channel.Channel;
 import java.util.function.IntPredicate;
 import kvctl.node.auth.AccessPolicy;
+import kvctl.node.auth.LocalUserGuard;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.core.NodeCore;
 import kvctl.node.loop.NodeMetrics;
@@ -35,8 +37,14 @@ public final class ClusterView {
         return self.topology();
     }
 
-    public AccessPolicy accessPolicy() {
+    /** Returns the policy for health checks and metrics, which treats all users of the machine alike. */
+    public AccessPolicy monitoringPolicy() {
         return self.access();
+    }
+
+    /** Returns the policy for all other requests of a connection. */
+    public AccessPolicy accessPolicy(Channel connection) {
+        return LocalUserGuard.policyOf(connection, self.access());
     }
 
     /** Returns the node with the given id from the latest shard map. */

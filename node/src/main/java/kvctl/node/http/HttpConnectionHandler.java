@@ -31,6 +31,7 @@ import java.util.regex.Pattern;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.node.auth.AccessPolicy;
+import kvctl.node.auth.LocalUserGuard;
 import kvctl.node.gateway.ChunkedContent;
 import kvctl.node.gateway.ConnectionRegistry;
 import kvctl.node.gateway.Gateway;
@@ -234,7 +235,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             validateHostHeader(head);
             KeyRequest keyRequest = route == null ? null : KeyRequest.parse(head, route);
             // A DNS rebinding attacker has no token, so any host name is accepted with a valid token.
-            boolean hasToken = gateway.cluster().accessPolicy().isKnownToken(parseBearerToken(head));
+            boolean hasToken = gateway.cluster().accessPolicy(ctx.channel()).isKnownToken(parseBearerToken(head));
             CsrfGuard.check(
                     head,
                     isTls(),
@@ -357,7 +358,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
      */
     private void serveHealthCheck(HttpRequest head) throws HttpException {
         boolean isAuthorized =
-                gateway.cluster().accessPolicy().roleOf(parseBearerToken(head)) != AccessPolicy.Role.NOBODY;
+                gateway.cluster().monitoringPolicy().roleOf(parseBearerToken(head)) != AccessPolicy.Role.NOBODY;
         boolean keepOpen = isAuthorized && account.tryAdmit(extraHeapBytes(head)) == null;
         if (keepOpen) {
             gateway.connections().markAuthenticated(ctx.channel());
@@ -388,15 +389,19 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
 
     private void checkToken(HttpRequest head) throws HttpException {
         String token = parseBearerToken(head);
-        AccessPolicy.Role role = gateway.cluster().accessPolicy().roleOf(token);
+        AccessPolicy access = route != null && route.isMonitoring()
+                ? gateway.cluster().monitoringPolicy()
+                : gateway.cluster().accessPolicy(ctx.channel());
+        AccessPolicy.Role role = access.roleOf(token);
         if (role == AccessPolicy.Role.READ && route != null && route.isWrite(head.method())) {
             throw new HttpException(
                     HttpResponseStatus.FORBIDDEN, "The token is read-only: send the data token for this request.");
         }
         if (role == AccessPolicy.Role.NOBODY) {
-            throw new HttpException(
-                            HttpResponseStatus.UNAUTHORIZED,
-                            token.isEmpty() ? MISSING_TOKEN_MESSAGE : "The token is wrong.")
+            String missing = access.isForOtherUsers()
+                    ? gateway.cluster().localNode().name() + LocalUserGuard.REJECTION + "."
+                    : MISSING_TOKEN_MESSAGE;
+            throw new HttpException(HttpResponseStatus.UNAUTHORIZED, token.isEmpty() ? missing : "The token is wrong.")
                     .withHeader(HttpHeaderNames.WWW_AUTHENTICATE, "Bearer");
         }
     }
@@ -417,9 +422,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Executes a key request through this node, or redirects the client to the leader of the key's shard. Writes are
-     * redirected only if the client asks for that, because many clients treat an unfollowed redirect as success or
-     * cannot resend their body.
+     * Executes a key request through this node, or redirects the client to the leader of the key's shard. Only
+     * {@code /get} redirects by default, because many clients treat an unfollowed redirect as success or cannot resend
+     * their body.
      */
     private void routeKeyRequest(@Nullable KeyRequest keyRequest) {
         if (keyRequest == null) {
@@ -429,10 +434,10 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         int shardId = Shards.forKey(keyRequest.key(), map.shardGroups().length);
         // Do not redirect during a migration, because either of the two groups may be serving the shard.
         boolean isMigrating = map.movingTo()[shardId] != ShardMap.NO_GROUP;
-        boolean mayRedirect = keyRequest.allowsRedirect()
-                && (keyRequest.parameters().containsKey("route")
-                        || CsrfGuard.usesAdvertisedAddress(
-                                request, gateway.cluster().localNode()));
+        String requestedRoute = keyRequest.parameters().get("route");
+        boolean mayRedirect = requestedRoute == null
+                ? route == Route.GET_KEY && CsrfGuard.usesAdvertisedAddress(request, gateway.cluster().localNode())
+                : requestedRoute.equals("redirect");
         CompletableFuture<Integer> leader =
                 !mayRedirect || isMigrating || KeyHandler.isLocalStaleRead(keyRequest, gateway.cluster())
                         ? CompletableFuture.completedFuture(0)

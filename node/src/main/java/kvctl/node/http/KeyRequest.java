@@ -31,7 +31,6 @@ import org.jspecify.annotations.Nullable;
  * @param key the key, or null if it has yet to be read from a form in the body
  * @param value the value, or null if the body is the value or the operation has none
  * @param expectedVersions the precondition of a write, as returned by {@link ConditionalHeaders#parseExpectedVersions}
- * @param allowsRedirect whether the client is redirected to the leader; otherwise this node proxies the request
  * @param consistency the requested read and acknowledgement modes
  * @param id the idempotency key with which the client can retry the write, or null if there is none
  * @param parameters the raw parameters from which the other components were parsed
@@ -41,7 +40,6 @@ record KeyRequest(
         byte @Nullable [] key,
         byte @Nullable [] value,
         List<Long> expectedVersions,
-        boolean allowsRedirect,
         ConsistencyOptions consistency,
         @Nullable String id,
         Map<String, String> parameters) {
@@ -205,7 +203,6 @@ record KeyRequest(
                         key == null ? null : key.getBytes(ISO_8859_1),
                         value == null ? null : value.getBytes(ISO_8859_1),
                         expectedVersions,
-                        route == null ? !operation.isWrite() : route.equals("redirect"),
                         new ConsistencyOptions(
                                 parseReadMode(parameters.get("read")), parseAckMode(parameters.get("ack"))),
                         id,
@@ -358,7 +355,7 @@ record KeyRequest(
         if (hasFormFields) {
             throw HttpException.badRequest("The value is missing in the form: key=city&value=Delhi");
         }
-        return new KeyRequest(operation, key, body, expectedVersions, allowsRedirect, consistency, id, parameters);
+        return new KeyRequest(operation, key, body, expectedVersions, consistency, id, parameters);
     }
 
     /** Guesses whether a body is a form rather than a plain value, which can contain the same characters. */

@@ -108,7 +108,7 @@ enum Route {
         };
     }
 
-    /** Returns whether a node serves this route even at its limit on connections. */
+    /** Returns whether the route shows no keys, and is served to other users and at the limit on connections. */
     boolean isMonitoring() {
         return this == METRICS || this == STATUS || this == CONFIG;
     }

@@ -17,6 +17,7 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Txn;
+import kvctl.protocol.Utf8;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.JsonParser;
@@ -53,12 +54,15 @@ record TxnRequest(Txn txn, @Nullable RequestId id) {
         }
 
         byte[] takeBytes(String name) throws HttpException {
+            boolean isBase64 = remaining.containsKey(name + Json.BASE64_SUFFIX);
             try {
-                return remaining.containsKey(name + Json.BASE64_SUFFIX)
+                return isBase64
                         ? Base64.getDecoder().decode(takeString(name + Json.BASE64_SUFFIX))
-                        : takeString(name).getBytes(UTF_8);
+                        : Utf8.encode(takeString(name), name);
             } catch (IllegalArgumentException e) {
-                throw invalidTxn("The " + name + "_base64 of " + location + " is not Base64");
+                throw invalidTxn(isBase64
+                        ? "The " + name + "_base64 of " + location + " is not Base64"
+                        : "The %s of %s has an unpaired surrogate: send whole characters, or bytes in %1$s_base64".formatted(name, location));
             }
         }
 

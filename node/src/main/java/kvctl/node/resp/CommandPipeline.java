@@ -147,7 +147,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         ctx = added;
         session = new RespSession(
                 ctx.channel(),
-                gateway.cluster().accessPolicy().roleOf(""),
+                gateway.cluster().accessPolicy(ctx.channel()),
                 gateway.cluster().routingChangeCount());
         transaction = new RedisTransaction(gateway, ctx::close);
         account = ConnectionAccount.of(ctx.channel());

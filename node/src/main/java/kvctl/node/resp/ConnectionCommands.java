@@ -70,7 +70,7 @@ final class ConnectionCommands {
      * @param user the user name, or null if only a password was sent
      */
     private Reply authenticate(byte @Nullable [] user, byte[] token) {
-        AccessPolicy access = cluster.accessPolicy();
+        AccessPolicy access = session.access;
         AccessPolicy.Role role =
                 access == AccessPolicy.OPEN ? AccessPolicy.Role.NOBODY : access.roleOf(new String(token, UTF_8));
         if (role != AccessPolicy.Role.NOBODY) {

@@ -4,6 +4,7 @@ import io.netty.channel.Channel;
 import java.util.BitSet;
 import java.util.concurrent.atomic.AtomicLong;
 import kvctl.node.auth.AccessPolicy;
+import kvctl.node.auth.LocalUserGuard;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +27,7 @@ final class RespSession {
     final String address;
     final Channel channel;
     final InDoubtWriteTracker unknownWrites = new InDoubtWriteTracker();
-    private final AccessPolicy.Role initialRole;
+    final AccessPolicy access;
 
     AccessPolicy.Role role;
     String name;
@@ -63,13 +64,13 @@ final class RespSession {
     /**
      * Creates the session of a new connection.
      *
-     * @param initialRole the role of a client that has not presented a token
+     * @param access the policy that applies to this connection
      * @param changes the node's current count of leader and shard owner changes, which a new client is assumed to know
      */
-    RespSession(Channel channel, AccessPolicy.Role initialRole, long changes) {
+    RespSession(Channel channel, AccessPolicy access, long changes) {
         this.channel = channel;
         this.address = String.valueOf(channel.remoteAddress()).replaceFirst("^.*/", "");
-        this.initialRole = initialRole;
+        this.access = access;
         this.knownChangeCount = changes;
         reset();
     }
@@ -88,7 +89,7 @@ final class RespSession {
             return null;
         }
         if (role == AccessPolicy.Role.NOBODY) {
-            return Reply.error("NOAUTH Authentication required.");
+            return Reply.error("NOAUTH Authentication required." + (access.isForOtherUsers() ? " This node" + LocalUserGuard.REJECTION + "." : ""));
         }
         if (role == AccessPolicy.Role.READ && !command.isAllowedWithReadToken()) {
             return Reply.error("NOPERM this user has no permissions to run the '" + command.lowerCaseName()
@@ -99,7 +100,7 @@ final class RespSession {
 
     void reset() {
         selectedInvalidDatabase = false;
-        role = initialRole;
+        role = access.roleOf("");
         name = "";
         library = "";
         libraryVersion = "";

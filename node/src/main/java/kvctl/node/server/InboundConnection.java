@@ -142,7 +142,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         }
         server.unauthenticatedConnections().markAuthenticated(channel);
         hello = remoteHello;
-        role = server.accessPolicy().roleOf(remoteHello.token());
+        role = server.accessPolicy(channel).roleOf(remoteHello.token());
         decoder.completeHandshake();
         if (remoteHello.forwardTo() != 0 && remoteHello.forwardTo() != server.nodeId()) {
             forward(remoteHello, partitionFilter);

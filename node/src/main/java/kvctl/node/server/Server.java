@@ -30,6 +30,7 @@ import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.ConnectionRejectionLogLimiter;
+import kvctl.node.auth.LocalUserGuard;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.fault.FaultRegistry;
@@ -132,6 +133,7 @@ public final class Server {
     private @Nullable GatewayService gateway;
     private Consumer<ChannelPipeline> httpInitializer;
     private Consumer<ChannelPipeline> respInitializer;
+    private @Nullable LocalUserGuard localUserGuard;
     private @Nullable Channel serverChannel;
     private ScheduledFuture<?> timeoutCheck;
     private ScheduledFuture<?> stallCheck;
@@ -249,6 +251,8 @@ public final class Server {
      * @throws IOException if the port cannot be bound; the message is a single line meant for users
      */
     public void bind(EventLoopGroup eventLoops, Topology.Node node) throws IOException {
+        InetSocketAddress address = new InetSocketAddress(node.host(), node.port());
+        localUserGuard = LocalUserGuard.open(self, address);
         ChannelFactory<NioServerSocketChannel> channelFactory =
                 self.tls() == null ? DirectWriteChannel.Acceptor::new : NioServerSocketChannel::new;
         ChannelFuture bound = new ServerBootstrap()
@@ -267,7 +271,7 @@ public final class Server {
                         initConnection(accepted);
                     }
                 })
-                .bind(node.host(), node.port())
+                .bind(address)
                 .awaitUninterruptibly();
         if (!bound.isSuccess()) {
             throw new IOException("Port %d for %s is in use or not allowed (%s: %s)."
@@ -286,6 +290,9 @@ public final class Server {
     }
 
     private void initConnection(Channel accepted) {
+        if (localUserGuard != null) {
+            localUserGuard.identify(accepted);
+        }
         TcpKeepAlive.enable(accepted);
         if (faults.isEnabled()) {
             accepted.pipeline().addLast(PartitionFilter.forInboundConnection(faults));
@@ -406,9 +413,9 @@ public final class Server {
         return limiter.maxConnections();
     }
 
-    /** Returns the access policy that maps tokens to roles. */
-    AccessPolicy accessPolicy() {
-        return self.access();
+    /** Returns the access policy that maps the token of a connection to its role. */
+    AccessPolicy accessPolicy(Channel connection) {
+        return LocalUserGuard.policyOf(connection, self.access());
     }
 
     public FaultRegistry faults() {
@@ -430,7 +437,10 @@ public final class Server {
      * @param hasNodeCertificate whether the sender presented a node certificate, or TLS is disabled
      */
     HelloReply.@Nullable Refused validateHello(Hello hello, boolean hasNodeCertificate, Channel channel) {
-        HelloReply.Refused rejection = self.validateHello(hello, hasNodeCertificate);
+        AccessPolicy access = accessPolicy(channel);
+        HelloReply.Refused rejection = access.isForOtherUsers() && !access.isKnownToken(hello.token())
+                ? new HelloReply.Refused(HelloReply.Code.FORBIDDEN, nodeName() + LocalUserGuard.REJECTION)
+                : self.validateHello(hello, hasNodeCertificate);
         if (rejection == null && stopping) {
             rejection = new HelloReply.Refused(HelloReply.Code.STOPPING, nodeName() + " is stopping.");
         }
@@ -656,5 +666,8 @@ public final class Server {
             gateway.close();
         }
         handshakes.close();
+        if (localUserGuard != null) {
+            localUserGuard.close();
+        }
     }
 }

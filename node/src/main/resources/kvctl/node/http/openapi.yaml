@@ -31,7 +31,7 @@ paths:
       summary: Reads a key.
       parameters:
         - $ref: '#/components/parameters/Format'
-        - $ref: '#/components/parameters/RequiredRoute'
+        - $ref: '#/components/parameters/Route'
         - $ref: '#/components/parameters/Read'
         - $ref: '#/components/parameters/IfNoneMatch'
       responses:
@@ -507,7 +507,7 @@ components:
     Route:
       name: route
       in: query
-      description: Whether a node that is not the leader forwards the write, which is the default, or responds with 307.
+      description: Whether a node that is not the leader forwards the request, which is the default, or responds with 307.
       schema: { type: string, enum: [proxy, redirect] }
     RequiredRoute:
       name: route

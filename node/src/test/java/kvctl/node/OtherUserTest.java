@@ -1,0 +1,125 @@
+package kvctl.node;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import kvctl.client.KvClient;
+import kvctl.node.http.RouteSamples;
+import kvctl.node.topology.NodeFiles;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.FrameCodec;
+import kvctl.protocol.Hello;
+import kvctl.protocol.RefusalText;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Sends requests in every protocol as a user of the machine who does not own the node. */
+@Timeout(300)
+@Tag("ci")
+final class OtherUserTest {
+    private static final List<String> OPEN_PATHS = List.of("/healthz", "/readyz", "/metrics", "/v1/status", "/v1/config");
+    private static final String TOKEN = "sesame";
+    private static final String SECRET = "hunter2";
+
+    @TempDir
+    Path directory;
+
+    private TestCluster cluster;
+    private KvClient owner;
+
+    @BeforeAll
+    static void requireRoot() {
+        assumeTrue(System.getProperty("user.name").equals("root"), "only root can act as another user");
+    }
+
+    @AfterEach
+    void stop() {
+        owner.close();
+        cluster.close();
+    }
+
+    private void start(boolean hasAdminToken, String settings) throws IOException {
+        Files.writeString(directory.resolve(NodeFiles.ADMIN_TOKEN_FILE), TOKEN);
+        String tokens = hasAdminToken ? "\ntokens: " + directory : "";
+        cluster = new TestCluster(directory, 1, "{ g1: [n1] }", "{ faults: true }" + tokens + settings).startAll();
+        owner = cluster.createClient(30_000);
+        owner.put("k", SECRET);
+        owner.put(SECRET, "1");
+    }
+
+    /** Sends bytes as the user nobody, and returns what the node sends until it closes the connection. */
+    private String exchange(byte[] request) throws IOException {
+        String relay = "exec 3<>/dev/tcp/127.0.0.1/" + cluster.node(1).port() + "; cat >&3; timeout 30 cat <&3";
+        Process process = new ProcessBuilder(
+                        "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "bash", "-c", relay)
+                .directory(Path.of("/").toFile())
+                .redirectErrorStream(true)
+                .start();
+        try (OutputStream in = process.getOutputStream()) {
+            in.write(request);
+        }
+        return new String(process.getInputStream().readAllBytes(), ISO_8859_1);
+    }
+
+    private String http(String methodAndUri, String headers) throws IOException {
+        return exchange((methodAndUri + " HTTP/1.0\r\n" + headers + "\r\n").getBytes(ISO_8859_1));
+    }
+
+    private String redis(String... commands) throws IOException {
+        return exchange((String.join("\r\n", commands) + "\r\nQUIT\r\n").getBytes(ISO_8859_1));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void otherUserReachesOnlyHealthChecksAndMetrics(boolean hasAdminToken) throws Exception {
+        start(hasAdminToken, "");
+        for (String request : Stream.concat(RouteSamples.READS.stream(), RouteSamples.WRITES.stream()).toList()) {
+            boolean isOpen = OPEN_PATHS.stream().anyMatch(request::endsWith);
+            for (String headers : isOpen ? List.of("") : List.of("", "Authorization: Bearer guess\r\n")) {
+                assertThat(http(request, headers))
+                        .as(request)
+                        .startsWith(isOpen ? "HTTP/1.1 200" : "HTTP/1.1 401")
+                        .doesNotContain(SECRET);
+            }
+        }
+        assertThat(http("GET /v1/kv/k", "")).contains(RefusalText.OTHER_USER, "allow_other_users");
+        assertThat(redis("GET k", "AUTH guess", "AUTH default guess", "HELLO 3", "RESET", "SET k 2", "GET k"))
+                .contains(RefusalText.OTHER_USER)
+                .doesNotContain(SECRET);
+        for (Hello hello : List.of(Hello.ofClient("", "kvctl"), Hello.ofPeer("test", 2, "n2", 1))) {
+            for (String token : List.of("", "guess")) {
+                BytesWriter frame = new BytesWriter();
+                FrameCodec.write(frame, hello.withToken(token));
+                assertThat(exchange(frame.toBytes())).contains(RefusalText.OTHER_USER);
+            }
+        }
+        assertThat(owner.get("k")).isEqualTo(SECRET);
+    }
+
+    @Test
+    void tokenAdmitsOtherUser() throws Exception {
+        start(true, "");
+        assertThat(http("GET /v1/kv/k", "Authorization: Bearer " + TOKEN + "\r\n")).endsWith(SECRET);
+        assertThat(redis("AUTH " + TOKEN, "GET k")).contains(SECRET);
+    }
+
+    @Test
+    void topologyAdmitsOtherUser() throws Exception {
+        start(true, "\nallow_other_users: true");
+        assertThat(http("GET /v1/kv/k", "")).endsWith(SECRET);
+        assertThat(redis("GET k")).contains(SECRET);
+    }
+}
