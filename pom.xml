@@ -46,14 +46,15 @@
     <excludedTags>ci,soak</excludedTags>
     <integrationTags>short</integrationTags>
     <skipAloneTests>true</skipAloneTests>
+    <skipTests>false</skipTests>
     <!-- The page whose compiled script a build reuses if it is up to date. The larger test sets always compile it. -->
     <publishedPage>../examples/raft.html</publishedPage>
-    <!-- The JVM options of every test process. sun.nio.ch is opened as in the manifest of the shipped jar; see
-         Add-Opens in cli/pom.xml. Concurrent test processes derive their ports and directories from kvctl.fork. Maven
+    <!-- The JVM options of every test process. Their access to sun.nio.ch and to native code is that of the shipped
+         jar; see its manifest in cli/pom.xml. Concurrent test processes derive their ports and directories from kvctl.fork. Maven
          substitutes the fork number only in an argument line; as a separate system property it would be empty.
          Early promotion and a large initial metaspace keep the collector from copying long-lived fixtures again and
          again. -->
-    <test.jvm>-Xms384m -Xmx768m -XX:+UseSerialGC -XX:MaxTenuringThreshold=1 -XX:MetaspaceSize=128m -Xshare:auto --add-opens=java.base/sun.nio.ch=ALL-UNNAMED -Dio.netty.leakDetection.level=paranoid -Dlogback.statusListenerClass=ch.qos.logback.core.status.NopStatusListener -Dkvctl.fork=${surefire.forkNumber} ${test.compiler}</test.jvm>
+    <test.jvm>-Xms384m -Xmx768m -XX:+UseSerialGC -XX:MaxTenuringThreshold=1 -XX:MetaspaceSize=128m -Xshare:auto --add-opens=java.base/sun.nio.ch=ALL-UNNAMED --enable-native-access=ALL-UNNAMED -Dio.netty.leakDetection.level=paranoid -Dlogback.statusListenerClass=ch.qos.logback.core.status.NopStatusListener -Dkvctl.fork=${surefire.forkNumber} ${test.compiler}</test.jvm>
     <!-- Use only the C1 compiler. Most tests finish too soon to benefit from C2, which would take half of their CPU
          time. With C1 alone, the default code cache has 48 MB, which the class loaders of the mutants exhaust.
          Methods that run only a few hundred times are cheaper to interpret than to compile. -->
@@ -345,6 +346,8 @@
           <configuration>
             <argLine>${test.jvm}</argLine>
             <forkCount>1</forkCount>
+            <!-- Failsafe itself ignores -DskipTests. -->
+            <skipTests>${skipTests}</skipTests>
             <groups>${integrationTags}</groups>
             <excludedGroups>${excludedTags}</excludedGroups>
             <trimStackTrace>false</trimStackTrace>

@@ -30,7 +30,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(300)
 @Tag("ci")
 final class OtherUserTest {
-    private static final List<String> OPEN_PATHS = List.of("/healthz", "/readyz", "/metrics", "/v1/status", "/v1/config");
+    private static final List<String> OPEN_PATHS =
+            List.of("/healthz", "/readyz", "/metrics", "/v1/status", "/v1/config");
     private static final String TOKEN = "sesame";
     private static final String SECRET = "hunter2";
 
@@ -86,7 +87,8 @@ final class OtherUserTest {
     @ValueSource(booleans = {true, false})
     void otherUserReachesOnlyHealthChecksAndMetrics(boolean hasAdminToken) throws Exception {
         start(hasAdminToken, "");
-        for (String request : Stream.concat(RouteSamples.READS.stream(), RouteSamples.WRITES.stream()).toList()) {
+        for (String request : Stream.concat(RouteSamples.READS.stream(), RouteSamples.WRITES.stream())
+                .toList()) {
             boolean isOpen = OPEN_PATHS.stream().anyMatch(request::endsWith);
             for (String headers : isOpen ? List.of("") : List.of("", "Authorization: Bearer guess\r\n")) {
                 assertThat(http(request, headers))
@@ -112,7 +114,8 @@ final class OtherUserTest {
     @Test
     void tokenAdmitsOtherUser() throws Exception {
         start(true, "");
-        assertThat(http("GET /v1/kv/k", "Authorization: Bearer " + TOKEN + "\r\n")).endsWith(SECRET);
+        assertThat(http("GET /v1/kv/k", "Authorization: Bearer " + TOKEN + "\r\n"))
+                .endsWith(SECRET);
         assertThat(redis("AUTH " + TOKEN, "GET k")).contains(SECRET);
     }
 

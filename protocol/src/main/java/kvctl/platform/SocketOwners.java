@@ -100,7 +100,8 @@ public final class SocketOwners implements AutoCloseable {
         message.position(16).put((byte) (local.getAddress() instanceof Inet4Address ? AF_INET : AF_INET6));
         message.put(IPPROTO_TCP).position(24).order(ByteOrder.BIG_ENDIAN);
         message.putShort((short) local.getPort()).putShort((short) remote.getPort());
-        message.put(28, local.getAddress().getAddress()).put(44, remote.getAddress().getAddress());
+        message.put(28, local.getAddress().getAddress())
+                .put(44, remote.getAddress().getAddress());
         message.order(ByteOrder.nativeOrder()).putLong(64, -1); // INET_DIAG_NOCOOKIE
         // The kernel queues its reply before the request's system call returns.
         return call(send, descriptor, messageAddress, REQUEST_BYTES, 0) == REQUEST_BYTES

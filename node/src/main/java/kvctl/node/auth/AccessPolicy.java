@@ -46,7 +46,8 @@ public final class AccessPolicy {
     private final List<String> readTokens;
     private final boolean isForOtherUsers;
 
-    private AccessPolicy(List<String> adminTokens, List<String> dataTokens, List<String> readTokens, boolean isForOtherUsers) {
+    private AccessPolicy(
+            List<String> adminTokens, List<String> dataTokens, List<String> readTokens, boolean isForOtherUsers) {
         this.adminTokens = adminTokens;
         this.dataTokens = dataTokens;
         this.readTokens = readTokens;
@@ -89,7 +90,11 @@ public final class AccessPolicy {
      * @throws IOException if a read token is also a token of another role, so that it would not be read-only
      */
     public static AccessPolicy fromTokens(String adminTokens, String dataTokens, String readTokens) throws IOException {
-        AccessPolicy policy = new AccessPolicy(AccessTokenParser.parseAllTokens(adminTokens), AccessTokenParser.parseAllTokens(dataTokens), AccessTokenParser.parseAllTokens(readTokens), false);
+        AccessPolicy policy = new AccessPolicy(
+                AccessTokenParser.parseAllTokens(adminTokens),
+                AccessTokenParser.parseAllTokens(dataTokens),
+                AccessTokenParser.parseAllTokens(readTokens),
+                false);
         for (String token : policy.readTokens) {
             Role role = policy.roleOf(token);
             if (role != Role.READ) {

@@ -436,7 +436,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         boolean isMigrating = map.movingTo()[shardId] != ShardMap.NO_GROUP;
         String requestedRoute = keyRequest.parameters().get("route");
         boolean mayRedirect = requestedRoute == null
-                ? route == Route.GET_KEY && CsrfGuard.usesAdvertisedAddress(request, gateway.cluster().localNode())
+                ? route == Route.GET_KEY
+                        && CsrfGuard.usesAdvertisedAddress(
+                                request, gateway.cluster().localNode())
                 : requestedRoute.equals("redirect");
         CompletableFuture<Integer> leader =
                 !mayRedirect || isMigrating || KeyHandler.isLocalStaleRead(keyRequest, gateway.cluster())

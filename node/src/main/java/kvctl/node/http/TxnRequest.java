@@ -60,9 +60,11 @@ record TxnRequest(Txn txn, @Nullable RequestId id) {
                         ? Base64.getDecoder().decode(takeString(name + Json.BASE64_SUFFIX))
                         : Utf8.encode(takeString(name), name);
             } catch (IllegalArgumentException e) {
-                throw invalidTxn(isBase64
-                        ? "The " + name + "_base64 of " + location + " is not Base64"
-                        : "The %s of %s has an unpaired surrogate: send whole characters, or bytes in %1$s_base64".formatted(name, location));
+                throw invalidTxn(
+                        isBase64
+                                ? "The " + name + "_base64 of " + location + " is not Base64"
+                                : "The %s of %s has an unpaired surrogate: send whole characters, or bytes in %1$s_base64"
+                                        .formatted(name, location));
             }
         }
 

@@ -89,7 +89,8 @@ final class RespSession {
             return null;
         }
         if (role == AccessPolicy.Role.NOBODY) {
-            return Reply.error("NOAUTH Authentication required." + (access.isForOtherUsers() ? " This node" + LocalUserGuard.REJECTION + "." : ""));
+            return Reply.error("NOAUTH Authentication required."
+                    + (access.isForOtherUsers() ? " This node" + LocalUserGuard.REJECTION + "." : ""));
         }
         if (role == AccessPolicy.Role.READ && !command.isAllowedWithReadToken()) {
             return Reply.error("NOPERM this user has no permissions to run the '" + command.lowerCaseName()
