@@ -41,7 +41,7 @@ final class Sizes extends TreeScanner<Void, Void> {
 
     /** The javac warnings that code may suppress locally. Error Prone checks may not be suppressed. */
     private static final Set<String> SUPPRESSIBLE_WARNINGS =
-            Set.of("unchecked", "rawtypes", "deprecation", "removal", "try", "this-escape");
+            Set.of("unchecked", "rawtypes", "deprecation", "removal", "try", "this-escape", "restricted");
 
     /** Lists the files that had nested conditional expressions before the check existed, with their number. */
     private static final Path BASELINE = Path.of(".ci/nested-conditionals.properties");
