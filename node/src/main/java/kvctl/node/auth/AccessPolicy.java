@@ -172,6 +172,7 @@ public final class AccessPolicy {
 
     private static boolean isKeyRead(Request request) {
         return request instanceof Request.Get
+                || request instanceof Request.GetMany
                 || request instanceof Request.Scan
                 || request instanceof Request.MergedScan
                 || request instanceof Request.Watch
