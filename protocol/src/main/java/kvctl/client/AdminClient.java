@@ -12,6 +12,7 @@ import kvctl.protocol.NodeSight;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import kvctl.protocol.SavedSessions;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Vitals;
@@ -309,7 +310,21 @@ public final class AdminClient {
      * @return a future whose result holds a {@link Response.ViewPage}
      */
     public CompletableFuture<Result> snapshotPageAsync(int shardId, int nodeId, long snapshotId, byte[] from) {
-        Request request = new Request.ReadView(shardId, snapshotId, calls.defensiveCopy(from));
+        return readSnapshot(shardId, nodeId, new Request.ReadView(shardId, snapshotId, calls.defensiveCopy(from)));
+    }
+
+    /**
+     * Fetches one page of the client sessions in a snapshot, with the same rules as {@link #snapshotPageAsync}.
+     *
+     * @return a future whose result holds a {@link Response.SessionPage}
+     */
+    @Internal
+    public CompletableFuture<Result> sessionPageAsync(
+            int shardId, int nodeId, long snapshotId, SavedSessions.Id after) {
+        return readSnapshot(shardId, nodeId, new Request.ReadSessions(shardId, snapshotId, after));
+    }
+
+    private CompletableFuture<Result> readSnapshot(int shardId, int nodeId, Request request) {
         Call.Builder builder = calls.applyReadOptions(new Call.Builder("read", tag -> request));
         builder.shardId = shardId;
         builder.nodeId = nodeId;
@@ -330,6 +345,16 @@ public final class AdminClient {
         builder.requestId = id;
         return calls.startCallIfDecodable(
                 new Request.Restore(new Request.Tag(0, 0, 1, 1), shardId, version, copies), builder);
+    }
+
+    /** Adds the client sessions of a backup to a shard. The caller must not modify them afterwards. */
+    @Internal
+    public CompletableFuture<Result> restoreSessionsAsync(int shardId, SavedSessions saved) {
+        Request request = new Request.RestoreSessions(shardId, saved);
+        Call.Builder builder = new Call.Builder("restore", tag -> request);
+        builder.shardId = shardId;
+        builder.isWrite = true;
+        return calls.startCallIfDecodable(request, builder);
     }
 
     /** Notifies a node that a backup of its cluster has completed, waiting at most {@code timeout}. */

@@ -72,7 +72,9 @@ public enum Feature {
     /** The condition that a key has not existed since a version of its shard. */
     ABSENT_SINCE_CONDITIONS(16, Gate.RECEIVER),
     /** Keys that expire at a Unix time, and log entries that carry the leader's wall clock. */
-    ABSOLUTE_EXPIRY(16, Gate.ALL_NODES);
+    ABSOLUTE_EXPIRY(16, Gate.ALL_NODES),
+    /** Reading the client sessions of a shard for a backup, and the log entries that restore them. */
+    SESSION_BACKUPS(16, Gate.ALL_NODES);
 
     /** The processes that must support a feature before it is used. */
     public enum Gate {

@@ -385,7 +385,7 @@ public sealed interface Request {
         }
     }
 
-    /** Wraps a {@link Get}, a scan or a {@link ReadView} with an explicit consistency requirement. */
+    /** Wraps a {@link Get}, a scan or an {@link OfSnapshot} with an explicit consistency requirement. */
     record ReadAs(Request read, Freshness freshness) implements Request {
         @Override
         public int payloadBytes() {
@@ -433,6 +433,13 @@ public sealed interface Request {
     /** Fetches the trace of an earlier {@link Explain} request. A node retains only the most recent traces. */
     record GetWay(long wayId) implements Request {}
 
+    /** A request for a page of a shard snapshot. The snapshot id 0 opens a new one. */
+    sealed interface OfSnapshot extends Request {
+        int shardId();
+
+        long viewId();
+    }
+
     /**
      * Reads one page of a point-in-time snapshot of a shard, for callers that need all pages to be consistent. The node
      * that serves the first page keeps the snapshot open while it is being read, and no other node can serve the later
@@ -442,7 +449,36 @@ public sealed interface Request {
      * @param viewId the snapshot id that was returned with the first page, or 0 to open a new snapshot
      * @param from the first key to return (inclusive), or empty to start at the beginning
      */
-    record ReadView(int shardId, long viewId, byte[] from) implements Request {}
+    record ReadView(int shardId, long viewId, byte[] from) implements Request, OfSnapshot {}
+
+    /**
+     * Reads one page of the client sessions in a snapshot of a shard, with the same rules as {@link ReadView}. The
+     * response is a {@link Response.SessionPage}.
+     *
+     * @param after the id of the last session of the previous page, or {@link SavedSessions.Id#ZERO} for the first page
+     */
+    record ReadSessions(int shardId, long viewId, SavedSessions.Id after) implements OfSnapshot {
+        @Override
+        public int leastVersion() {
+            return Feature.SESSION_BACKUPS.version();
+        }
+    }
+
+    /**
+     * Adds the client sessions of a backup to those of a shard. It is idempotent. The response is
+     * {@link Response.Written}, with the shard's version.
+     */
+    record RestoreSessions(int shardId, SavedSessions saved) implements Request {
+        @Override
+        public int leastVersion() {
+            return Feature.SESSION_BACKUPS.version();
+        }
+
+        @Override
+        public int payloadBytes() {
+            return saved.sizeBytes();
+        }
+    }
 
     /**
      * Restores keys from a backup, each with a new version. Like a {@link Write}, it takes effect at most once. An

@@ -31,6 +31,8 @@ final class RequestCodec {
     private static final int READ_SNAPSHOT = 32;
     private static final int RESTORE = 33;
     private static final int RESTORE_WITH_TTLS = 34;
+    private static final int READ_SESSIONS = 36;
+    private static final int RESTORE_SESSIONS = 37;
     private static final int GET_DIAGNOSTICS = 41;
     private static final int GET_ENTRY_SUMMARIES = 42;
     private static final int CAMPAIGN = 43;
@@ -127,6 +129,15 @@ final class RequestCodec {
             out.u8(GET_MANY);
             out.writeList(get.keys(), BytesWriter::bytes);
             out.bool(get.includesValues());
+        } else if (request instanceof Request.ReadSessions read) {
+            out.u8(READ_SESSIONS);
+            out.varint(read.shardId());
+            out.u64(read.viewId());
+            SavedSessions.writeId(out, read.after());
+        } else if (request instanceof Request.RestoreSessions restore) {
+            out.u8(RESTORE_SESSIONS);
+            out.varint(restore.shardId());
+            restore.saved().write(out);
         } else {
             writeAdminRequest(out, request);
         }
@@ -288,6 +299,10 @@ final class RequestCodec {
                         in.varint(Limits.MAX_SHARDS - 1),
                         in.varint(),
                         ResponseCodec.readRows(in, kind == RESTORE_WITH_TTLS));
+            case READ_SESSIONS ->
+                new Request.ReadSessions(in.varint(Limits.MAX_SHARDS - 1), in.u64(), SavedSessions.readId(in));
+            case RESTORE_SESSIONS ->
+                new Request.RestoreSessions(in.varint(Limits.MAX_SHARDS - 1), SavedSessions.read(in));
             case GET_MAP -> new Request.GetMap();
             case GET_STATUS -> new Request.GetStatus();
             case TRANSFER_LEADERSHIP -> new Request.TransferLeadership(in.varintAsInt(), in.varintAsInt());
@@ -328,7 +343,8 @@ final class RequestCodec {
         Freshness freshness = new Freshness(level, in.bool(), in.varint(), in.varint());
         int kind = in.u8();
         Op op = Op.fromWireCode(kind);
-        if (kind != READ_SNAPSHOT && kind != MERGED_SCAN && kind != GET_MANY && (op == null || op.writes())) {
+        boolean isRead = kind == READ_SNAPSHOT || kind == READ_SESSIONS || kind == MERGED_SCAN || kind == GET_MANY;
+        if (!isRead && (op == null || op.writes())) {
             throw new ProtocolException("a request of kind " + kind + " is not a read");
         }
         return new Request.ReadAs(read(kind, in), freshness);

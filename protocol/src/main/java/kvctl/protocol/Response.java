@@ -234,6 +234,14 @@ public sealed interface Response {
      */
     record ViewPage(long viewId, Page page) implements Response {}
 
+    /**
+     * One page of the client sessions in a shard snapshot, in response to {@link Request.ReadSessions}.
+     *
+     * @param keys with the last sessions, the first page of the snapshot's keys, so that a small shard takes one round
+     *     trip; otherwise a page without rows
+     */
+    record SessionPage(SavedSessions saved, boolean hasMoreSessions, ViewPage keys) implements Response {}
+
     /** The shard map, in response to {@link Request.GetMap}. */
     record MapReply(ShardMap map) implements Response {}
 

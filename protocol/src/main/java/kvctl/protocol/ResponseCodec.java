@@ -41,6 +41,7 @@ final class ResponseCodec {
     private static final int VERSION = 31;
     private static final int SNAPSHOT_PAGE = 32;
     private static final int SNAPSHOT_PAGE_WITH_TTLS = 33;
+    private static final int SESSION_PAGE = 36;
     private static final int DIAGNOSTICS = 41;
     private static final int ENTRY_SUMMARIES = 42;
     private static final int TRACE = 52;
@@ -124,6 +125,11 @@ final class ResponseCodec {
         } else if (response instanceof Response.StreamUpdate update) {
             out.u8(STREAM_UPDATE);
             WatchCodec.write(out, update);
+        } else if (response instanceof Response.SessionPage page) {
+            out.u8(SESSION_PAGE);
+            page.saved().write(out);
+            out.bool(page.hasMoreSessions());
+            write(out, page.keys());
         } else {
             writeAdminResponse(out, response);
         }
@@ -218,6 +224,7 @@ final class ResponseCodec {
             case PAGE, PAGE_WITH_TTLS -> readScanPage(in, kind == PAGE_WITH_TTLS);
             case SNAPSHOT_PAGE, SNAPSHOT_PAGE_WITH_TTLS ->
                 new Response.ViewPage(in.u64(), readScanPage(in, kind == SNAPSHOT_PAGE_WITH_TTLS));
+            case SESSION_PAGE -> readSessionPage(in);
             case MERGED_PAGE -> readMergedPage(in);
             case SHARD_MAP -> new Response.MapReply(ShardMapCodec.read(in));
             case SHARD_MAP_WITH_ZONES -> new Response.MapReply(ShardMapCodec.readWithZones(in));
@@ -263,6 +270,16 @@ final class ResponseCodec {
         out.varint(number);
         out.varint(groupId);
         out.varint(index);
+    }
+
+    private static Response.SessionPage readSessionPage(BytesReader in) throws ProtocolException {
+        SavedSessions saved = SavedSessions.read(in);
+        boolean hasMoreSessions = in.bool();
+        int kind = in.u8();
+        if (kind != SNAPSHOT_PAGE && kind != SNAPSHOT_PAGE_WITH_TTLS) {
+            throw new ProtocolException("a response of kind " + kind + " is not a page of a snapshot");
+        }
+        return new Response.SessionPage(saved, hasMoreSessions, (Response.ViewPage) read(kind, in));
     }
 
     private static void writeScanPage(BytesWriter out, Response.Page page) {

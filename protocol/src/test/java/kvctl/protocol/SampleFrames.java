@@ -68,6 +68,8 @@ final class SampleFrames {
                 new Request.Restore(
                         requestId(), random.nextInt(Limits.MAX_SHARDS), randomLong(), List.of(row(), row())),
                 new Request.Restore(requestId(), 0, randomLong(), List.of(row(), rowWithTtl())),
+                new Request.ReadSessions(0, randomLong(), new SavedSessions.Id(randomLong(), random.nextLong())),
+                new Request.RestoreSessions(random.nextInt(Limits.MAX_SHARDS), savedSessions()),
                 new Request.Transact(requestId(), txn()),
                 new Request.Watch(
                         random.nextInt(Limits.MAX_SHARDS),
@@ -189,6 +191,7 @@ final class SampleFrames {
                         1,
                         1),
                 new Response.ViewPage(randomLong(), new Response.Page(List.of(rowWithTtl()), false, 0, randomInt(), 0)),
+                sessionPage(),
                 new Response.Committed(randomLong(), random.nextLong(), randomInt(), randomLong()),
                 new Response.Unmet(randomInt(), randomLong(), randomLong(), randomInt(), randomLong()),
                 new Response.Events(keyEvents(), randomLong(), randomInt(), randomLong())));
@@ -242,6 +245,16 @@ final class SampleFrames {
                         new Response.Probe(randomInt(), randomLong(), randomLong()),
                         new Response.Probe(randomInt(), randomLong(), 0))),
                 new Response.Ok());
+    }
+
+    private SavedSessions savedSessions() {
+        SavedSessions.Id id = new SavedSessions.Id(randomLong(), random.nextLong());
+        return new SavedSessions(id, List.of(new SavedSessions.Session(id, random.nextBoolean(), randomBytes())));
+    }
+
+    private Response sessionPage() {
+        Response.Page keys = new Response.Page(List.of(rowWithTtl()), false, 0, randomInt(), 0);
+        return new Response.SessionPage(savedSessions(), false, new Response.ViewPage(randomLong(), keys));
     }
 
     private Response.Row rowWithTtl() {

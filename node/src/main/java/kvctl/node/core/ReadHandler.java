@@ -143,7 +143,7 @@ final class ReadHandler implements RequestCallback.Handler {
      * Opens a snapshot view of a shard or reads its next page. Followers serve this request too, so that replicas can
      * be compared.
      */
-    void handleSnapshotRead(PendingRequest pending, Request.ReadView view) {
+    void handleSnapshotRead(PendingRequest pending, Request.OfSnapshot view) {
         if (view.viewId() != 0) {
             readNextPage(pending, view);
             return;
@@ -166,16 +166,16 @@ final class ReadHandler implements RequestCallback.Handler {
         }
     }
 
-    private void readNextPage(PendingRequest pending, Request.ReadView view) {
+    private void readNextPage(PendingRequest pending, Request.OfSnapshot view) {
         if (pending.isSinkFull()) {
             pending.respond(PendingRequest.SLOW_CLIENT_REJECTION);
             return;
         }
         int maxBytes = views.pageBytes(view.viewId(), replicaManager.nowMs());
-        Prefetch prefetch = views.prefetchPage(view.viewId(), view.from(), maxBytes);
+        Prefetch prefetch = views.prefetchPage(view, maxBytes);
         BooleanSupplier isReady = () -> scheduler.canServe(pending) && views.tryStartPage(view.viewId());
         LongSupplier serve = () -> {
-            pending.respond(views.readPage(view.viewId(), view.from(), maxBytes, replicaManager.nowMs()));
+            pending.respond(views.readPage(view.viewId(), view, maxBytes, replicaManager.nowMs()));
             return maxBytes;
         };
         if (prefetch.isDone() && isReady.getAsBoolean()) {
@@ -262,7 +262,7 @@ final class ReadHandler implements RequestCallback.Handler {
                     && (scheduler.canReadDisk() || machine.reader().isInMemory(shardId, key))
                     && machine.reader().storedBytes(shardId, key) <= smallValueBytes;
         }
-        return !(pending.request().op() == Op.SCAN || pending.request() instanceof Request.ReadView);
+        return !(pending.request().op() == Op.SCAN || pending.request() instanceof Request.OfSnapshot);
     }
 
     /**
@@ -297,8 +297,8 @@ final class ReadHandler implements RequestCallback.Handler {
             serveScan(callback, scan, machine);
         } else if (request instanceof Request.MergedScan scan) {
             serveMergedScan(callback, scan, machine);
-        } else if (request instanceof Request.ReadView view) {
-            pending.respond(views.open(machine, view.shardId(), isStaleRead(pending), replicaManager.nowMs()));
+        } else if (request instanceof Request.OfSnapshot view) {
+            pending.respond(views.open(machine, view, isStaleRead(pending), replicaManager.nowMs()));
         } else if (request instanceof Request.GetConfiguration get) {
             pending.respond(replicaManager.controllerStateMachine().configuration(get.number()));
         } else {

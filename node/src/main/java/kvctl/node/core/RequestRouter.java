@@ -90,7 +90,8 @@ final class RequestRouter {
         }
         if (request instanceof Request.Write
                 || request instanceof Request.Transact
-                || request instanceof Request.Restore) {
+                || request instanceof Request.Restore
+                || request instanceof Request.RestoreSessions) {
             writes.submit(pending);
             return;
         }
@@ -107,7 +108,7 @@ final class RequestRouter {
             reads.handleScan(pending, scan);
         } else if (request instanceof Request.MergedScan scan) {
             reads.handleMergedScan(pending, scan);
-        } else if (request instanceof Request.ReadView view) {
+        } else if (request instanceof Request.OfSnapshot view) {
             reads.handleSnapshotRead(pending, view);
         } else {
             admin.handle(pending);

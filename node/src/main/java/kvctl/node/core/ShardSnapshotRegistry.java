@@ -10,6 +10,7 @@ import kvctl.node.flow.JobProgressMonitor.Progress;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardSnapshot;
 import kvctl.protocol.Limits;
+import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
@@ -24,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ShardSnapshotRegistry {
     private static final int MAX_OPEN_VIEWS = 8;
+    private static final byte[] FIRST_KEY = new byte[0];
     private static final long IDLE_TIMEOUT_MS = 60_000;
 
     /** A page is only read, and not replicated, so more of it fits a slice of background work. */
@@ -69,7 +71,8 @@ final class ShardSnapshotRegistry {
      *
      * @param allowsFrozen whether the reader accepts a frozen shard, which another group may have changed since
      */
-    Response open(KvStateMachine machine, int shardId, boolean allowsFrozen, long nowMs) {
+    Response open(KvStateMachine machine, Request.OfSnapshot request, boolean allowsFrozen, long nowMs) {
+        int shardId = request.shardId();
         if (openViews.size() >= MAX_OPEN_VIEWS) {
             return new Refused(
                     Code.BUSY, "The node already has " + MAX_OPEN_VIEWS + " shard snapshots open for readers.", 0);
@@ -83,7 +86,7 @@ final class ShardSnapshotRegistry {
         // The snapshot id is never 0, because a request with id 0 opens a new snapshot.
         long id = random.nextLong() | 1;
         openViews.put(id, new OpenSnapshot(view, nowMs, storage.diskUsage().bytes()));
-        return readPage(id, new byte[0], pageBytes(id, nowMs), nowMs);
+        return readPage(id, request, pageBytes(id, nowMs), nowMs);
     }
 
     /** Returns the size of a snapshot's next page. Beside clients, only a distant reader gets more than one slice. */
@@ -94,11 +97,11 @@ final class ShardSnapshotRegistry {
                 : CopyPacer.bytesForDistance(nowMs - found.lastReadMs(), SLICE_PAGE_BYTES, Limits.TARGET_PAGE_BYTES);
     }
 
-    Prefetch prefetchPage(long id, byte[] from, int maxBytes) {
-        OpenSnapshot found = openViews.get(id);
-        return found == null || found.view() == null
-                ? Prefetch.NONE
-                : found.view().prefetchPage(from, maxBytes);
+    Prefetch prefetchPage(Request.OfSnapshot request, int maxBytes) {
+        OpenSnapshot found = openViews.get(request.viewId());
+        return found != null && found.view() != null && request instanceof Request.ReadView keys
+                ? found.view().prefetchPage(keys.from(), maxBytes)
+                : Prefetch.NONE;
     }
 
     /** Returns whether the budget for background work allows a snapshot's next page now. */
@@ -107,7 +110,7 @@ final class ShardSnapshotRegistry {
     }
 
     /** Returns a page of an open shard snapshot, and closes the snapshot after its last page. */
-    Response readPage(long id, byte[] from, int maxBytes, long nowMs) {
+    Response readPage(long id, Request.OfSnapshot request, int maxBytes, long nowMs) {
         OpenSnapshot found = openViews.get(id);
         if (found == null) {
             return new Refused(
@@ -124,7 +127,21 @@ final class ShardSnapshotRegistry {
                             + " destination, fewer writes or more free disk space.",
                     0);
         }
-        Response.Page page = found.view().readPage(from, maxBytes);
+        if (request instanceof Request.ReadSessions read) {
+            // A page is restored as one log entry, and sessions cost more to apply than keys of the same size.
+            ShardSnapshot.SessionPage sessions = found.view().readSessions(read.after(), BackgroundBudget.SLICE_BYTES);
+            Response.Page keys =
+                    sessions.hasMore() ? found.view().emptyPage() : found.view().readPage(FIRST_KEY, maxBytes);
+            return new Response.SessionPage(
+                    sessions.saved(), sessions.hasMore(), finishPage(id, keys, maxBytes, nowMs));
+        }
+        byte[] from = request.viewId() == 0 ? FIRST_KEY : ((Request.ReadView) request).from();
+        return finishPage(id, found.view().readPage(from, maxBytes), maxBytes, nowMs);
+    }
+
+    /** Records that a page has been read, and closes the snapshot if it was the last one. */
+    private Response.ViewPage finishPage(long id, Response.Page page, int maxBytes, long nowMs) {
+        OpenSnapshot found = openViews.get(id);
         if (page.more()) {
             // The shards that the reader opens later grow meanwhile. No writer is slowed, because the reader may be
             // slow.

@@ -10,6 +10,7 @@ import kvctl.node.flow.JobProgressMonitor.Writers;
 import kvctl.node.flow.PendingRequest;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.command.RestoreCommand;
+import kvctl.node.kv.command.RestoreSessionsCommand;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.node.kv.command.WriteCommand;
 import kvctl.node.topology.Topology;
@@ -46,6 +47,9 @@ final class WriteHandler implements RequestCallback.Handler {
     private final SessionEvictionScheduler evictions;
     private final PutBatcher batcher;
     private final AdmissionController admission;
+
+    /** The number of proposed restores of sessions, which may expire the session of any later write (HAZARDS E15). */
+    private int pendingSessionRestores;
 
     WriteHandler(
             LocalGroups groups,
@@ -106,6 +110,8 @@ final class WriteHandler implements RequestCallback.Handler {
     private int shardIdOfWrite(Request request) {
         if (request instanceof Request.Restore restore) {
             return restore.shardId();
+        } else if (request instanceof Request.RestoreSessions restore) {
+            return restore.shardId();
         }
         boolean isInvalid =
                 request instanceof Request.Transact transact && transact.txn().problem() != null;
@@ -120,6 +126,8 @@ final class WriteHandler implements RequestCallback.Handler {
             handleWrite(pending, write, readBytes);
         } else if (pending.request() instanceof Request.Transact transact) {
             handleTransaction(pending, transact);
+        } else if (pending.request() instanceof Request.RestoreSessions restore) {
+            handleRestoreSessions(pending, restore);
         } else {
             handleRestore(pending, (Request.Restore) pending.request());
         }
@@ -188,6 +196,7 @@ final class WriteHandler implements RequestCallback.Handler {
      */
     private boolean canAckWithoutQuorum(PendingRequest pending, Request.Write write, int groupId, int shardId) {
         return consistency.effectiveAck(pending) == Ack.LEADER
+                && pendingSessionRestores == 0
                 && groups.stateMachine(groupId)
                         .writes()
                         .isWriteCertainToSucceed(
@@ -241,6 +250,32 @@ final class WriteHandler implements RequestCallback.Handler {
                     stampMs -> RestoreCommand.encode(restore, groups.shardCount(), stampMs));
         } else {
             propose(pending, groupId, () -> RestoreCommand.encode(restore, groups.shardCount(), 0));
+        }
+    }
+
+    private void handleRestoreSessions(PendingRequest pending, Request.RestoreSessions restore) {
+        int shardId = restore.shardId();
+        int groupId = shardId < groups.shardCount() ? groups.groupIdForShard(shardId) : ShardMap.NO_GROUP;
+        Feature feature = Feature.SESSION_BACKUPS;
+        Refused rejection = groups.checkNodesSupport(
+                feature, groups.replicaManager().wasBootstrappedWithProtocolAtLeast(feature.version()));
+        if (rejection == null) {
+            rejection = checkWritable(groupId, shardId, false);
+        }
+        if (rejection == null) {
+            propose(pending, groupId, () -> {
+                byte[] command = new RestoreSessionsCommand(shardId, restore.saved()).encode();
+                pendingSessionRestores++;
+                return command;
+            });
+        } else {
+            pending.respond(rejection);
+        }
+    }
+
+    private void onProposalFinished(RequestCallback callback) {
+        if (callback.pending().request() instanceof Request.RestoreSessions) {
+            pendingSessionRestores--;
         }
     }
 
@@ -339,6 +374,7 @@ final class WriteHandler implements RequestCallback.Handler {
     /** Responds to a write that has been applied, or that the leader alone has accepted. */
     @Override
     public void onSuccess(RequestCallback callback, long index, @Nullable Object reply) {
+        onProposalFinished(callback);
         if (reply instanceof Response response) {
             callback.pending().respond(response);
         } else {
@@ -349,6 +385,7 @@ final class WriteHandler implements RequestCallback.Handler {
     /** Rejects a write. Once it has been proposed, it may still be applied, so its outcome is unknown (HAZARDS E10). */
     @Override
     public void onFailure(RequestCallback callback, CompletionCallback.Failure reason) {
+        onProposalFinished(callback);
         int groupId = callback.groupId();
         Response response = switch (reason) {
             case NOT_LEADER, TOO_OLD -> leaders.notLeaderRejection(groupId);

@@ -52,6 +52,10 @@ record CachedWriteResult(int kind, long number, long index, long detail, int fin
         return new CachedWriteResult(CONDITION_FAILED, version, index, shardVersion * MAX_CONDITIONS + conditionIndex);
     }
 
+    static boolean isKnownKind(int kind) {
+        return kind >= WRITTEN && kind <= TXN_TOO_LARGE;
+    }
+
     boolean tookEffect() {
         return kind == WRITTEN || kind == COMMITTED;
     }

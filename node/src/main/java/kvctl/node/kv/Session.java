@@ -76,9 +76,41 @@ final class Session {
     @Nullable
     CachedWriteResult findResult(long seq) {
         int slot = Arrays.binarySearch(seqs, from, to, seq);
-        return slot < 0
-                ? null
-                : new CachedWriteResult(kinds[slot], numbers[slot], indexes[slot], details[slot], fingerprints[slot]);
+        return slot < 0 ? null : resultInSlot(slot);
+    }
+
+    private CachedWriteResult resultInSlot(int slot) {
+        return new CachedWriteResult(kinds[slot], numbers[slot], indexes[slot], details[slot], fingerprints[slot]);
+    }
+
+    /** Adds the results of another copy of this session. Where both copies have a result, this one's is kept. */
+    void merge(Session other) {
+        discardResultsBelow(other.ackedBelow);
+        for (int slot = other.from; slot < other.to; slot++) {
+            long seq = other.seqs[slot];
+            if (!isBelowSequenceWindow(seq) && findResult(seq) == null) {
+                cacheResult(seq, 0, other.resultInSlot(slot));
+            }
+        }
+    }
+
+    /** Returns whether all results are of a known kind, in ascending order, and within the window. */
+    boolean isWellFormed() {
+        long previousSeq = ackedBelow - 1;
+        for (int slot = from; slot < to; slot++) {
+            if (seqs[slot] <= previousSeq || !CachedWriteResult.isKnownKind(kinds[slot])) {
+                return false;
+            }
+            previousSeq = seqs[slot];
+        }
+        return ackedBelow >= 0 && previousSeq - ackedBelow < Limits.MAX_SESSION_IN_FLIGHT;
+    }
+
+    private void discardResultsBelow(long seq) {
+        ackedBelow = Math.max(ackedBelow, seq);
+        while (from < to && seqs[from] < ackedBelow) {
+            from++;
+        }
     }
 
     /**
@@ -86,10 +118,7 @@ final class Session {
      * that fall out of the window.
      */
     void cacheResult(long seq, long clientAckedBelow, CachedWriteResult result) {
-        ackedBelow = Math.max(ackedBelow, Math.max(clientAckedBelow, seq - Limits.MAX_SESSION_IN_FLIGHT + 1));
-        while (from < to && seqs[from] < ackedBelow) {
-            from++;
-        }
+        discardResultsBelow(Math.max(clientAckedBelow, seq - Limits.MAX_SESSION_IN_FLIGHT + 1));
         int size = to - from;
         if (to == seqs.length || seqs.length >= SHRINK_RATIO * (size + 1)) {
             resize(Math.max(INITIAL_CAPACITY, 2 * size));

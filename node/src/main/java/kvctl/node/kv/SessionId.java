@@ -2,6 +2,7 @@ package kvctl.node.kv;
 
 import java.nio.ByteBuffer;
 import kvctl.protocol.Request;
+import kvctl.protocol.SavedSessions;
 
 /**
  * Identifies a client session within a shard. A full shard evicts sessions in the order of their ids: by start time,
@@ -12,6 +13,14 @@ record SessionId(int shardId, long sessionMs, long sessionRandom) {
 
     static SessionId of(int shardId, Request.Tag tag) {
         return new SessionId(shardId, tag.sessionMs(), tag.sessionRandom());
+    }
+
+    static SessionId of(int shardId, SavedSessions.Id saved) {
+        return new SessionId(shardId, saved.startMs(), saved.random());
+    }
+
+    SavedSessions.Id toSavedId() {
+        return new SavedSessions.Id(sessionMs, sessionRandom);
     }
 
     /**

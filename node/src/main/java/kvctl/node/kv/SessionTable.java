@@ -5,8 +5,10 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import kvctl.protocol.BytesReader;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
+import kvctl.protocol.SavedSessions;
 import kvctl.raft.Invariant;
 import kvctl.storage.GroupTables;
 import kvctl.storage.common.CodeProbe;
@@ -74,10 +76,13 @@ final class SessionTable {
         long sessionMs = clientLagMs < 0
                 ? tag.sentMs()
                 : shard.sessionFloorMs + Math.max(SECOND_MS, Math.min(DAY_MS, clientLagMs));
-        byte[] key = SessionId.of(shard.id, tag).rowKey();
-        rows.startRow().varint(sessionMs);
-        putRow(indexOf(shard), key, 0);
+        saveIdempotencyKey(shard, new SessionId(shard.id, sessionMs, tag.sessionRandom()));
         return toRequestIdInSession(tag, sessionMs);
+    }
+
+    private void saveIdempotencyKey(ShardMetadata shard, SessionId id) {
+        rows.startRow().varint(id.sessionMs());
+        putRow(indexOf(shard), id.idempotencyKeyRowId().rowKey(), 0);
     }
 
     private static Request.Tag toRequestIdInSession(Request.Tag named, long sessionMs) {
@@ -87,7 +92,10 @@ final class SessionTable {
     /** Returns the session to which a request id belongs, or null if the shard has no such session. */
     @Nullable
     Session find(ShardMetadata shard, Request.Tag tag) {
-        SessionId id = SessionId.of(shard.id, tag);
+        return find(shard, SessionId.of(shard.id, tag));
+    }
+
+    private @Nullable Session find(ShardMetadata shard, SessionId id) {
         Session session = cache.get(id);
         if (session != null || shard.sessionCount == 0) {
             return session;
@@ -145,8 +153,12 @@ final class SessionTable {
      * another session.
      */
     Session createSession(ShardMetadata shard, Request.Tag tag) {
+        return createSession(shard, SessionId.of(shard.id, tag));
+    }
+
+    private Session createSession(ShardMetadata shard, SessionId id) {
         shard.sessionCount++;
-        Session session = addToCache(new Session(SessionId.of(shard.id, tag), indexOf(shard)));
+        Session session = addToCache(new Session(id, indexOf(shard)));
         session.shardIndex.onSessionCreated(session.id.rowKey());
         save(session);
         return session;
@@ -188,17 +200,74 @@ final class SessionTable {
             dirty.remove(evicted);
         }
         shard.sessionCount--;
+        raiseFloor(shard, id);
+        return hadIdempotencyKey ? List.of(id, id.idempotencyKeyRowId()) : List.of(id);
+    }
+
+    private static void raiseFloor(ShardMetadata shard, SessionId id) {
         if (!id.isAtOrBelowEvictionFloor(shard.sessionFloorMs, shard.sessionFloorRandom)) {
             shard.sessionFloorMs = id.sessionMs();
             shard.sessionFloorRandom = id.sessionRandom();
         }
-        return hadIdempotencyKey ? List.of(id, id.idempotencyKeyRowId()) : List.of(id);
+    }
+
+    /**
+     * Merges the sessions and the session floor of a backup into a shard (HAZARDS E16).
+     *
+     * @return the ids of the rows that were written or deleted
+     * @throws ProtocolException if a session is malformed, in which case nothing has changed
+     */
+    List<SessionId> restore(ShardMetadata shard, SavedSessions saved) throws ProtocolException {
+        List<Session> copies = new ArrayList<>();
+        for (SavedSessions.Session each : saved.sessions()) {
+            SessionId id = SessionId.of(shard.id, each.id());
+            Session copy = Session.readFrom(id, indexOf(shard), new BytesReader(each.results()));
+            if (id.sessionMs() <= 0 || !copy.isWellFormed()) {
+                throw new ProtocolException("a session has an invalid id or result");
+            }
+            copies.add(copy);
+        }
+        List<SessionId> changed = new ArrayList<>();
+        for (int i = 0; i < copies.size(); i++) {
+            restoreSession(shard, copies.get(i), saved.sessions().get(i).hasIdempotencyKey(), changed);
+        }
+        raiseFloor(shard, SessionId.of(shard.id, saved.floor()));
+        return changed;
+    }
+
+    private void restoreSession(ShardMetadata shard, Session copy, boolean hasIdempotencyKey, List<SessionId> changed) {
+        SessionId keyRowId = copy.id.idempotencyKeyRowId();
+        if (hasIdempotencyKey && table.get(keyRowId.rowKey()) != null) {
+            return; // The key has been restored before, or has been used in this cluster.
+        }
+        Session session = find(shard, copy.id);
+        if (session == null) {
+            // An evicted session must stay unknown, because the copy does not have its later writes (HAZARDS E4).
+            if (copy.id.isAtOrBelowEvictionFloor(shard.sessionFloorMs, shard.sessionFloorRandom)) {
+                return;
+            }
+            changed.addAll(evictIfFull(shard));
+            session = createSession(shard, copy.id);
+        }
+        if (hasIdempotencyKey) {
+            saveIdempotencyKey(shard, copy.id);
+            changed.add(keyRowId);
+        }
+        cachedBytes -= session.memoryBytes();
+        session.merge(copy);
+        onModified(session);
+        changed.add(copy.id);
     }
 
     /** Caches the result of a write that was just executed, and marks its session as modified. */
     void cacheResult(Session session, Request.Tag tag, CachedWriteResult result) {
         cachedBytes -= session.memoryBytes();
         session.cacheResult(tag.seq(), tag.answeredBelow(), result);
+        onModified(session);
+    }
+
+    /** Marks a session as dirty, and counts its memory again. The caller has subtracted its earlier size. */
+    private void onModified(Session session) {
         cachedBytes += session.memoryBytes();
         if (!session.dirty) {
             session.dirty = true;

@@ -1,12 +1,14 @@
 package kvctl.node.kv;
 
+import java.util.List;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
+import kvctl.protocol.SavedSessions;
 import kvctl.storage.TablesView;
 import kvctl.storage.common.Prefetch;
 
 /**
- * A point-in-time view of the keys of one shard, unaffected by later writes or migrations. It holds on to storage
+ * A point-in-time view of the keys and client sessions of one shard, unaffected by later writes or migrations. It holds on to storage
  * resources, so it should be closed promptly.
  */
 public final class ShardSnapshot implements AutoCloseable {
@@ -21,6 +23,10 @@ public final class ShardSnapshot implements AutoCloseable {
     private final long index;
     private final long expiryCutoffMs;
     private final long timeMs;
+    private final SavedSessions.Id sessionFloor;
+
+    /** A page of the shard's client sessions. */
+    public record SessionPage(SavedSessions saved, boolean hasMore) {}
 
     /**
      * Creates a view of the shard's current state.
@@ -37,6 +43,7 @@ public final class ShardSnapshot implements AutoCloseable {
         this.versionFloor = shard.versionFloor;
         this.groupId = groupId;
         this.index = index;
+        this.sessionFloor = new SavedSessions.Id(shard.sessionFloorMs, shard.sessionFloorRandom);
     }
 
     /**
@@ -54,6 +61,17 @@ public final class ShardSnapshot implements AutoCloseable {
                 tables.startDiskWaitTimer());
         tables.scan("kv", ShardMetadata.rowKey(shardId, from), page);
         return new Response.Page(page.pageRows, page.hasMore(), version, groupId, index);
+    }
+
+    /** Reads the client sessions that follow the given id, up to the one that reaches {@code maxBytes}. */
+    public SessionPage readSessions(SavedSessions.Id after, int maxBytes) {
+        SessionPageReader reader = new SessionPageReader(tables, rows, shardId);
+        return new SessionPage(new SavedSessions(sessionFloor, reader.read(after, maxBytes)), reader.hasMore());
+    }
+
+    /** Returns a page that has the shard's version but no rows, and precedes the first page of keys. */
+    public Response.Page emptyPage() {
+        return new Response.Page(List.of(), true, version, groupId, index);
     }
 
     /** Prepares a call of {@link #readPage}. */

@@ -11,11 +11,13 @@ import kvctl.node.kv.command.EvictSessionsCommand;
 import kvctl.node.kv.command.PutBatchCommand;
 import kvctl.node.kv.command.RaiseKeyVersionsCommand;
 import kvctl.node.kv.command.RestoreCommand;
+import kvctl.node.kv.command.RestoreSessionsCommand;
 import kvctl.node.kv.command.ShardFormatUpgradeCommand;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.node.kv.command.WriteCommand;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
+import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.raft.Entry;
@@ -95,6 +97,9 @@ public final class WriteApplier {
         if (EvictSessionsCommand.matchesOpcode(command)) {
             return evictSessions(EvictSessionsCommand.decode(command).count());
         }
+        if (RestoreSessionsCommand.matchesOpcode(command)) {
+            return restoreSessions(index, RestoreSessionsCommand.decode(command));
+        }
         if (ShardFormatUpgradeCommand.matchesOpcode(command)) {
             return upgradeShardFormatAndApplyWrite(
                     index, DeduplicatedCommand.decode(ShardFormatUpgradeCommand.unwrap(command)));
@@ -131,6 +136,27 @@ public final class WriteApplier {
             fullest.add(shard);
         }
         return new Response.Ok();
+    }
+
+    private Response restoreSessions(long index, RestoreSessionsCommand command) {
+        ShardMetadata shard = shards.getOrDefault(command.shardId());
+        if (!shard.isServed()) {
+            return shard.wrongGroupResponse();
+        }
+        List<SessionId> changed;
+        try {
+            changed = sessions.restore(shard, command.saved());
+        } catch (ProtocolException e) {
+            return new Response.Refused(
+                    Response.Code.BAD_REQUEST,
+                    "The request ids of shard " + shard.id + " can't be restored: " + e.getMessage() + ".",
+                    0);
+        }
+        if (shard.status == ShardState.Status.COPYING) {
+            changed.forEach(row -> changeLog.recordSessionChange(shard, row));
+        }
+        shards.markDirty(shard);
+        return new Response.Written(shard.version, 0, groupId, index);
     }
 
     private Response upgradeShardFormatAndApplyWrite(long index, DeduplicatedCommand command) {
@@ -279,7 +305,9 @@ public final class WriteApplier {
 
     /** Estimates the size of the rows that applying a write, transaction or restore would read now. */
     public long estimateReadBytes(int shardId, Request write) {
-        return keys.estimateReadBytes(shards.getOrDefault(shardId), write);
+        return write instanceof Request.RestoreSessions
+                ? 0
+                : keys.estimateReadBytes(shards.getOrDefault(shardId), write);
     }
 
     /**

@@ -6,6 +6,7 @@ import kvctl.protocol.Change;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Request;
+import kvctl.protocol.SavedSessions;
 import kvctl.protocol.Txn;
 
 /** At least one request of every type, classified by the role that it requires. */
@@ -53,6 +54,8 @@ public final class RequestSamples {
     public static final List<Request> ADMIN = List.of(
             new Request.ReadView(0, 0, EMPTY),
             new Request.ReadAs(new Request.ReadView(0, 0, EMPTY), Freshness.STALE),
+            new Request.ReadSessions(0, 0, SavedSessions.Id.ZERO),
+            new Request.RestoreSessions(0, new SavedSessions(SavedSessions.Id.ZERO, List.of())),
             new Request.NoteBackup(),
             new Request.Restore(TAG, 0, 1, List.of()),
             new Request.Reconfigure(1, 1, 0, false, CHANGE),

@@ -10,6 +10,7 @@ import kvctl.protocol.Ack;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import kvctl.protocol.SavedSessions;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a leader acknowledges a write alone only if the entries before it cannot make it fail. */
@@ -30,6 +31,14 @@ class LeaderAckTest {
                 .isInstanceOfSatisfying(
                         Response.Refused.class,
                         refused -> assertThat(refused.code()).isEqualTo(Response.Code.SESSION_EXPIRED));
+    }
+
+    @Test
+    void E15_writeWaitsIfAnEarlierRestoreMayExpireItsSession() {
+        Request restore = new Request.RestoreSessions(0, new SavedSessions(new SavedSessions.Id(10, 0), List.of()));
+
+        assertThat(node.send(restore, leaderAckedPut(5)).get(1)).isInstanceOf(Response.Refused.class);
+        assertThat(node.send(leaderAckedPut(11)).getFirst()).isInstanceOf(Response.Accepted.class);
     }
 
     @Test

@@ -29,6 +29,8 @@ public final class CommandVersions {
             return Math.max(Feature.SHARD_UPGRADE.version(), minVersion(ShardFormatUpgradeCommand.unwrap(command)));
         } else if (RestoreCommand.matchesOpcode(command) || RaiseKeyVersionsCommand.matchesOpcode(command)) {
             return Feature.RESTORE_WITH_NEW_VERSIONS.version();
+        } else if (RestoreSessionsCommand.matchesOpcode(command)) {
+            return Feature.SESSION_BACKUPS.version();
         }
         return EvictSessionsCommand.matchesOpcode(command) ? Feature.SESSION_EVICTION.version() : Hello.VERSION;
     }

@@ -53,6 +53,8 @@ public final class LogCommandFormatter {
             return MigrationCommand.summarize(command);
         } else if (RestoreCommand.matchesOpcode(command)) {
             return "restore";
+        } else if (RestoreSessionsCommand.matchesOpcode(command)) {
+            return "restore sessions";
         } else if (ShardFormatUpgradeCommand.matchesOpcode(command)) {
             return summarize(ShardFormatUpgradeCommand.unwrap(command));
         } else if (RaiseKeyVersionsCommand.matchesOpcode(command)) {
