@@ -16,7 +16,7 @@ public final class Linearizability {
     private Linearizability() {}
 
     /**
-     * Checks a history for linearizability with the default budget and no minimum load.
+     * Checks a history for linearizability with the default budget and {@link MinimumLoad#ANY}.
      *
      * @see #check(History, Budget, MinimumLoad)
      */
@@ -25,7 +25,7 @@ public final class Linearizability {
     }
 
     /**
-     * Checks a history for linearizability with a step limit and no minimum load.
+     * Checks a history for linearizability with a step limit and {@link MinimumLoad#ANY}.
      *
      * @param stepsMax the maximum number of search steps per key
      * @see #check(History, Budget, MinimumLoad)

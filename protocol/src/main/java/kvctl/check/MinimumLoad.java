@@ -17,7 +17,7 @@ import java.util.Optional;
  * @param perFaultMin the minimum number of operations invoked during each of these intervals
  */
 public record MinimumLoad(long readsMin, long writesMin, long troubledMin, List<Span> faults, long perFaultMin) {
-    /** The setting that requires no minimum number of operations, so every history is sufficient for a verdict. */
+    /** The lowest requirement: one completed operation of any kind. Without one, there is nothing to check. */
     public static final MinimumLoad ANY = new MinimumLoad(0, 0, 0, List.of(), 0);
 
     /** A time interval on the history's clock. Both ends are inclusive. */
@@ -44,6 +44,9 @@ public record MinimumLoad(long readsMin, long writesMin, long troubledMin, List<
         }
         if (failedOrUnknown < troubledMin) {
             return describeShortfall(failedOrUnknown + " operations that failed or are unknown", troubledMin);
+        }
+        if (failedOrUnknown == history.operations().size()) {
+            return Optional.of("no operation completed, so there is nothing to check");
         }
         for (Span span : faults) {
             long invoked = history.operations().stream()

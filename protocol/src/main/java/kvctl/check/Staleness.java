@@ -66,7 +66,8 @@ public final class Staleness {
                 history.operations().stream().filter(Operation::isWrite).toList(), history.first());
         Verdict writesVerdict = Linearizability.check(onlyWrites, budget, MinimumLoad.ANY);
         if (verdict.kind() == Verdict.Kind.OK) {
-            verdict = writesVerdict.kind() != Verdict.Kind.OK
+            // A verdict without a key is either OK or concerns the load, for which the reads count too.
+            verdict = writesVerdict.key() != null
                     ? writesVerdict
                     : load.missing(history)
                             .map(shortfall -> Verdict.unknown(null, shortfall))

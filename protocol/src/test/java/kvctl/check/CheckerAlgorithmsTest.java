@@ -51,9 +51,10 @@ class CheckerAlgorithmsTest {
                 assertThat(expected).as("log order check, %s", description).isEqualTo(Verdict.Kind.OK);
                 decidedByLog++;
             }
+            boolean hasResult = history.stream().anyMatch(Operation::hasCompletedWithResult);
             assertThat(Linearizability.check(new History(history)).kind())
                     .as("all together, %s", description)
-                    .isEqualTo(expected);
+                    .isEqualTo(hasResult ? expected : Verdict.Kind.UNKNOWN);
             violations += expected == Verdict.Kind.VIOLATED ? 1 : 0;
         }
         boolean versions = form == ResponseMetadata.ALL || form == ResponseMetadata.VERSIONS;

@@ -199,9 +199,12 @@ class LinearizabilityTest {
 
     @Test
     void failedAndIndeterminateReadsAreIgnored() {
-        assertThat(checkAndGetVerdictKind(
-                        Call.get(1, "k", 0).unknown(), Call.get(1, "k", 5).failed(10)))
+        Operation unknown = Call.get(1, "k", 0).unknown();
+        Operation failed = Call.get(1, "k", 5).failed(10);
+        assertThat(checkAndGetVerdictKind(Call.put(2, "k", "a", 0).written(1, 1), unknown, failed))
                 .isEqualTo(Verdict.Kind.OK);
+        assertThat(checkAndGetVerdictKind(unknown, failed)).isEqualTo(Verdict.Kind.UNKNOWN);
+        assertThat(checkAndGetVerdictKind()).isEqualTo(Verdict.Kind.UNKNOWN);
     }
 
     @Test

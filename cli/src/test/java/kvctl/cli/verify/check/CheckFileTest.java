@@ -13,6 +13,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 
 /** Tests {@code check FILE} on histories recorded by other tools. These tests need no cluster. */
 final class CheckFileTest {
@@ -49,6 +51,15 @@ final class CheckFileTest {
         assertThat(kv.run("check", "-")).isEqualTo(2);
         assertThat(kv.err())
                 .isEqualTo("standard input: line 1, column 17: the byte 0xFC is not UTF-8: save the text as UTF-8\n");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"linearizable", "stale"})
+    void historyWithoutACompletedOperationHasNoVerdict(String level) {
+        kv.setInput("0 invoke write 1\n0 info write 1\n1 invoke read\n1 fail read\n2 invoke write 2\n");
+
+        assertThat(kv.run("check", "-", "--read", level)).isEqualTo(12);
+        assertThat(kv.out()).contains("\nunknown\t", "no operation completed");
     }
 
     @Test

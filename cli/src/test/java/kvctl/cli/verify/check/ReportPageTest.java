@@ -154,7 +154,7 @@ final class ReportPageTest {
         String page = ReportPage.render(Linearizability.check(history), history, null, "nothing");
 
         assertThat(page)
-                .contains("✓ linearizable", "This history has no timeline")
+                .contains("no operation completed", "This history has no timeline")
                 .doesNotContain("id=\"failing\"");
         assertThat(extractJsonData(page)).contains("\"keys\":[]");
     }
