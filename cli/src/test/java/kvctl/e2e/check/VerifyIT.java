@@ -72,7 +72,6 @@ final class VerifyIT {
                         "rsm/Concurrent",
                         "StaticShards",
                         "lock/OneClientReliable",
-                        "Count",
                         "--seed",
                         "11",
                         "--patience",
@@ -80,7 +79,6 @@ final class VerifyIT {
                         "-o",
                         "ndjson")
                 .assertSuccess();
-        assertThat(result.out().lines()).hasSize(5);
         assertThat(result.out().lines().filter(line -> line.contains("\"verdict\":\"pass\"")))
                 .hasSize(4);
         assertThat(result.out().lines().findFirst().orElseThrow())
@@ -89,9 +87,23 @@ final class VerifyIT {
                 .contains("\"figures\":{\"leader_ms\":")
                 .contains("\"bounds\":{\"leader_ms\":20000}")
                 .contains("isolate n");
-        assertThat(result.out()).contains("\"verdict\":\"skip\"").contains("\"reason\":\"simulated");
-        assertThat(result.err()).contains("4 passed, 0 failed, 1 skipped").contains("seed 11");
+        assertThat(result.err()).contains("4 passed, 0 failed, 0 skipped").contains("seed 11");
         assertThat(captureClusterState()).isEqualTo(initialState);
+    }
+
+    @Test
+    void skippedCaseLeavesTheVerdictUnknown() throws Exception {
+        assertThat(kvctl.run("verify", "lock/OneClientReliable", "Count", "--patience", "4")
+                        .assertExitCode(12)
+                        .err())
+                .contains("1 passed, 0 failed, 1 skipped", "skipped, simulated: raft/Count");
+
+        // With only an address, kvctl cannot kill nodes.
+        String address = "127.0.0.1:" + (kvctl.basePort() + 1);
+        assertThat(kvctl.run("-c", address, "verify", "lock/OneClientReliable", "Persist1", "--patience", "4")
+                        .assertExitCode(12)
+                        .err())
+                .contains("1 passed, 0 failed, 1 skipped", "name the cases that apply");
     }
 
     @Test

@@ -43,10 +43,23 @@ final class VerifyProgramIT extends GraderTestBase {
     }
 
     @Test
+    void skippedScenarioLeavesTheVerdictUnknown() throws Exception {
+        String program = writeUnreplicatedStore("");
+        grade(program, "Operations").assertSuccess();
+
+        KvctlRunner.CommandResult result =
+                grade(program, "Operations Restart Figure8").assertExitCode(12);
+
+        assertThat(row(result, "Restart").path("reason").asString()).contains("{data}");
+        assertThat(row(result, "Figure8").path("reason").asString()).contains("no heartbeats");
+        assertThat(result.err()).contains("name the scenarios that apply");
+    }
+
+    @Test
     @Tag("soak")
     void storeWithoutRaftIsSparedItsRulesAndWarnedAboutDebugText() throws Exception {
         KvctlRunner.CommandResult result = grade(writeUnreplicatedStore("sending a reply"), "Figure8 Search")
-                .assertSuccess();
+                .assertExitCode(12);
 
         assertThat(row(result, "Figure8").path("reason").asString()).contains("the rules of Raft do not apply");
         assertThat(result.err()).containsOnlyOnce("warning: ").contains("Write logs to standard error");

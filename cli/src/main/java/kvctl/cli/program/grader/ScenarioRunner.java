@@ -40,13 +40,11 @@ public final class ScenarioRunner implements AutoCloseable {
     /**
      * The result of a scenario.
      *
-     * @param isUndecided whether the scenario applies to the program but has no verdict
      * @param failureKind the label of the kind of failure, or null unless the scenario failed
      * @param evidence the directory with the evidence, or null if none was saved
      */
     public record Result(
             CaseOutcome outcome,
-            boolean isUndecided,
             @Nullable String failureKind,
             @Nullable String evidence) {}
 
@@ -65,34 +63,32 @@ public final class ScenarioRunner implements AutoCloseable {
     /** Returns the result of a scenario that must be skipped, or null if it can run. */
     public @Nullable Result findSkip(ProgramScenario scenario) {
         if (stopReason.get() != null) {
-            return skip(scenario, stopReason.get(), true);
+            return skip(scenario, stopReason.get());
         } else if (!profile.hasStarted() && !scenario.isStartup()) {
-            return skip(scenario, "Startup did not pass", true);
+            return skip(scenario, "Startup did not pass");
         } else if (scenario.requires(Requirement.DATA_DIRECTORY)
                 && !options.program().keepsData()) {
-            return skip(scenario, "the command has no {data}", false);
+            return skip(scenario, "the command has no {data}");
         } else if (scenario.isSearch() && firstViolation != null) {
-            return skip(scenario, firstViolation + " has already found a violation", false);
+            return skip(scenario, firstViolation + " has already found a violation");
         } else if (!scenario.requires(Requirement.RAFT_MESSAGES) || profile.classifier() != null) {
             return null;
         } else if (!profile.sendsHeartbeats() && options.messageRoles().isEmpty()) {
-            return skip(scenario, "the program sends no heartbeats, so the rules of Raft do not apply", false);
+            return skip(scenario, "the program sends no heartbeats, so the rules of Raft do not apply");
         } else if (profile.hasFailedElection()) {
             return skip(
                     scenario,
-                    "the followers elected no new leader in Startup, on " + MAX_STARTUP_ATTEMPTS + " clusters in a row",
-                    true);
+                    "the followers elected no new leader in Startup, on " + MAX_STARTUP_ATTEMPTS + " clusters in a row");
         }
         return skip(
                 scenario,
                 options.messageRoles().isEmpty()
                         ? "kvctl recognized no election among the program's messages; name them with --message-types"
-                        : "kvctl saw no election with the types that --message-types names",
-                true);
+                        : "kvctl saw no election with the types that --message-types names");
     }
 
-    private static Result skip(ProgramScenario scenario, String reason, boolean isUndecided) {
-        return new Result(CaseOutcome.skipped(scenario, reason), isUndecided, null, null);
+    private static Result skip(ProgramScenario scenario, String reason) {
+        return new Result(CaseOutcome.skipped(scenario, reason), null, null);
     }
 
     /** Runs a scenario and saves the evidence if it fails. */
@@ -166,10 +162,10 @@ public final class ScenarioRunner implements AutoCloseable {
     /** Returns the result of a scenario that did not fail. */
     private Result toResult(ProgramScenario scenario, @Nullable String skipReason) {
         if (skipReason == null) {
-            return new Result(toOutcome(scenario, CaseOutcome.Verdict.PASS, null, null), false, null, null);
+            return new Result(toOutcome(scenario, CaseOutcome.Verdict.PASS, null, null), null, null);
         }
         String reason = isStopRequested() ? stopReason.get() : skipReason;
-        return new Result(toOutcome(scenario, CaseOutcome.Verdict.SKIP, null, reason), true, null, null);
+        return new Result(toOutcome(scenario, CaseOutcome.Verdict.SKIP, null, reason), null, null);
     }
 
     /** Saves the evidence of a failure. Only the first hang counts, because later ones tend to have the same cause. */
@@ -197,7 +193,6 @@ public final class ScenarioRunner implements AutoCloseable {
                 new CaseFailedException(failure.expected(), failure.seen(), location, failure.kind() == Kind.VIOLATION);
         return new Result(
                 toOutcome(scenario, CaseOutcome.Verdict.FAIL, reported, null),
-                false,
                 failure.kind().label(),
                 evidence);
     }

@@ -47,7 +47,6 @@ final class ProgramVerification {
                         new CaseLog(report::onStep, System::nanoTime),
                         () -> findStopReason(stop, startNs, timeLimitMs))) {
             boolean isViolated = false;
-            boolean isUndecided = false;
             for (ProgramScenario scenario : scenarios) {
                 ScenarioRunner.Result result = runner.findSkip(scenario);
                 if (result == null) {
@@ -57,14 +56,17 @@ final class ProgramVerification {
                 CaseOutcome outcome = result.outcome();
                 report.onCaseFinished(outcome, Arrays.asList(result.failureKind(), result.evidence()));
                 isViolated |= outcome.failure() != null && outcome.failure().isSafetyViolation();
-                isUndecided |= result.isUndecided();
             }
             report.printSummary(options.seed(), runner::formatRerunCommand);
             report.printWarnings(runner.warnings());
             if (report.countOutcomes(CaseOutcome.Verdict.FAIL) > 0) {
                 return (isViolated ? ExitCode.VIOLATED : ExitCode.EXPECTATION).code();
             }
-            return stop.isStopRequested() ? stop.exitCode() : (isUndecided ? ExitCode.UNDECIDED : ExitCode.OK).code();
+            if (stop.isStopRequested() || report.countOutcomes(CaseOutcome.Verdict.SKIP) == 0) {
+                return stop.exitCode();
+            }
+            report.printMessage("The verdict is unknown. Remove the reasons for the skips, or name the scenarios that apply.");
+            return ExitCode.UNDECIDED.code();
         }
     }
 

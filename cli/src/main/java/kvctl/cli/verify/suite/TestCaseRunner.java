@@ -28,6 +28,7 @@ final class TestCaseRunner {
     private final StopRequest stop;
     private final ClusterTeardown teardown;
     private boolean safetyViolated;
+    private boolean hasSkippedRunnableCase;
     private boolean teardownInterrupted;
     private @Nullable RuntimeException teardownFailure;
 
@@ -61,6 +62,7 @@ final class TestCaseRunner {
                 if (skipReason == null) {
                     runCase(scenario);
                 } else {
+                    hasSkippedRunnableCase |= scenario.isRunnable();
                     listener.onCaseFinished(CaseOutcome.skipped(scenario, skipReason));
                 }
             }
@@ -78,6 +80,7 @@ final class TestCaseRunner {
             context.startCase(scenario);
             CaseOutcome outcome = executeCaseBody(scenario);
             safetyViolated |= outcome.failure() != null && outcome.failure().isSafetyViolation();
+            hasSkippedRunnableCase |= outcome.kind() == CaseOutcome.Verdict.SKIP;
             listener.onCaseFinished(outcome);
             if (stop.isStopRequested()) {
                 shell.output()
@@ -147,6 +150,7 @@ final class TestCaseRunner {
         } else if (stop.isStopRequested()) {
             return stop.exitCode();
         }
-        return listener.countOutcomes(CaseOutcome.Verdict.PASS) == 0 ? ExitCode.UNDECIDED.code() : ExitCode.OK.code();
+        boolean isUndecided = hasSkippedRunnableCase || listener.countOutcomes(CaseOutcome.Verdict.PASS) == 0;
+        return (isUndecided ? ExitCode.UNDECIDED : ExitCode.OK).code();
     }
 }

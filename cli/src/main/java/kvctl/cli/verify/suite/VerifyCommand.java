@@ -47,12 +47,12 @@ import picocli.CommandLine.Parameters;
         header = "Run the MIT 6.5840 test suites against the cluster, or grade your own Raft program.",
         description = "%nA case breaks the cluster on purpose: it cuts links, kills nodes, adds groups."
                 + " Afterwards it repairs the cluster, also after Ctrl-C or a failure. Its keys begin with"
-                + " 'verify:', its groups with 'verify-'. Without names, all cases that are possible on"
-                + " this cluster run. Exit codes: 0 no case failed, 10 a case failed, 11 data was lost,"
-                + " duplicated or stale, 12 no case could run.%n%nWith --program, no cluster is needed: kvctl"
+                + " 'verify:', its groups with 'verify-'. Without names, all cases run."
+                + " Exit codes: 0 all cases passed, 10 a case failed, 11 data was lost,"
+                + " duplicated or stale, 12 a case was skipped. The simulated cases of a suite do not count.%n%nWith --program, no cluster is needed: kvctl"
                 + " starts your program, forces the situations in which Raft implementations tend to fail, and"
                 + " searches random schedules for further bugs. Exit code 12 then means that a scenario"
-                + " has no verdict.%n%nTo test linearizability, use 'check run'."
+                + " was skipped. If some do not apply to your program, name the others.%n%nTo test linearizability, use 'check run'."
                 + " To compare the data of the replicas, use 'cluster verify'.",
         footer = {
             "  List all cases:",
@@ -215,10 +215,20 @@ public final class VerifyCommand implements Callable<Integer> {
             TestCaseRunner run = lockClusterAndCreateRunner(shell, context, caseLog, report, stop);
             run.run(scenarios, capabilities);
             report.printSummary(effectiveSeed, names -> "kvctl verify " + names + " --seed " + effectiveSeed);
-            return run.exitCode();
+            int exitCode = run.exitCode() == 0 && namesSimulatedCase() ? ExitCode.UNDECIDED.code() : run.exitCode();
+            if (exitCode == ExitCode.UNDECIDED.code()) {
+                report.printMessage("The verdict is unknown. Remove the reasons for the skips, or name the cases that apply.");
+            }
+            return exitCode;
         } finally {
             context.close();
         }
+    }
+
+    /** Returns whether a selector matches only cases that never run on a cluster. A suite merely includes some. */
+    private boolean namesSimulatedCase() {
+        return selectors.stream()
+                .anyMatch(name -> TestCaseCatalogue.find(List.of(name)).stream().noneMatch(TestCaseDefinition::isRunnable));
     }
 
     /** Locks the cluster and creates the runner for the test cases, converting a failure into an error for the user. */
