@@ -150,18 +150,9 @@ final class LinearizabilityCheckIT {
         assertThat(result.out()).contains("\nok\t");
         assertThat(result.err())
                 .startsWith("schedule of seed 1:")
-                .contains("  until ", "kvctl keys check:")
-                .doesNotContainPattern("warning: .*(kill|pause|partition|one-way|delay|drop)");
+                .contains("  until ", "kvctl keys check:");
         assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
         kvctl.run("wait", "healthy", "--timeout", "60s").assertSuccess();
-    }
-
-    @Test
-    @Tag("soak")
-    void runWarnsAboutRequestedFaultsThatNeverRan() throws Exception {
-        assertThat(kvctl.run("check", "run", "--for=100ms", "--nemesis=kill,move")
-                        .err())
-                .contains("warning: these requested faults never ran: kill, move.");
     }
 
     @Test

@@ -84,8 +84,8 @@ final class ReadmeIT {
                     "cluster up$1 --detach --wait 120s " + KvctlRunner.FAST_STARTUP_ARG),
             // Shrink the workloads of the documented commands.
             new CommandRewriteRule("check run --for \\S+", "check run --for 2s --min-ops 4"),
-            // No fault fits into the shortened run, and a program does not pass without the requested faults.
-            new CommandRewriteRule(" --nemesis isolate$", ""),
+            // No fault fits into the shortened run, and a check does not pass without the requested faults.
+            new CommandRewriteRule(" --nemesis \\S+", ""),
             new CommandRewriteRule("--duration \\S+", "--duration 300ms"),
 
             // Allow for slow elections on a busy machine.

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import kvctl.check.History;
 import kvctl.check.HistoryFormat;
@@ -83,6 +84,14 @@ public final class CheckCommand implements Callable<Integer> {
     private static final long PROGRESS_INTERVAL_MS = 5_000;
     private static final long INTERIM_CHECKS_UNTIL_MS = 60_000;
     private static final long BACKGROUND_SCHEDULE_MS = 3_600_000;
+    private static final long DEFAULT_DURATION_MS = 30_000;
+
+    /** A run without {@code --for} goes through its schedule at most this often to inject every type of fault. */
+    private static final int MAX_SCHEDULE_ROUNDS = 3;
+
+    /** The pause before a schedule is repeated, in which a run that is complete ends. */
+    private static final long ROUND_GAP_MS = 2_000;
+
     private static final long SHORT_FAULT_THRESHOLD_NS = 1_000_000_000;
     private static final String NO_VALUE = "nil";
 
@@ -171,7 +180,7 @@ public final class CheckCommand implements Callable<Integer> {
             RunSettings settings,
             NemesisOptions nemesis,
             @Nullable String kinds,
-            long forMs,
+            ToLongFunction<SystemUnderTest> durationMs,
             boolean repeatSchedule) {
         LinearizabilityWorkload.Options load = options.toWorkloadOptions(settings.findings());
         ResultFiles.checkWritable(settings.history());
@@ -186,6 +195,7 @@ public final class CheckCommand implements Callable<Integer> {
                     "kvctl -c " + cluster.shardMap().clusterId() + " check run");
         }
         cluster.requireWritePermission();
+        long forMs = durationMs.applyAsLong(cluster);
         NemesisSchedule schedule = kinds == null
                 ? null
                 : nemesis.createSchedule(kinds, cluster, settings.seed(), forMs, /* estimatesLeader= */ true);
@@ -193,7 +203,7 @@ public final class CheckCommand implements Callable<Integer> {
             cluster.requireFaultPermission();
             NemesisOptions.requireEffectiveLinks(schedule, cluster);
             shell.output().printInfo(NemesisOptions.formatSchedule(schedule, settings.seed()));
-            schedule = repeatSchedule ? schedule.repeatedEvery(forMs) : schedule;
+            schedule = repeatSchedule ? schedule.repeatedEvery(forMs + ROUND_GAP_MS) : schedule;
         }
         // Transactions are always checked against the strongest consistency levels, whatever the topology's defaults
         // are.
@@ -264,16 +274,7 @@ public final class CheckCommand implements Callable<Integer> {
     }
 
     private int checkAndReport(ConsistencyCheckRun.Recording recording, RunSettings settings) {
-        boolean written = ResultFiles.write(shell, "The history", settings.history(), file -> {
-            try (Writer out = Files.newBufferedWriter(file)) {
-                if (recording.txns() != null) {
-                    recording.txns().write(out);
-                } else {
-                    (file.toString().endsWith(".edn") ? HistoryFormat.EDN : HistoryFormat.JSON)
-                            .write(recording.history(), out);
-                }
-            }
-        });
+        boolean written = writeHistory(recording, settings.history());
         long fromNs = System.nanoTime();
         MinimumLoad minimumLoad = computeMinimumLoadForVerdict(recording, settings);
         TxnCheck.Finding txnFinding =
@@ -286,6 +287,9 @@ public final class CheckCommand implements Callable<Integer> {
             recording.coverage().summary().forEach(shell.output()::printInfo);
             verdict = settings.findings()
                     .mergeDiagnosticsIntoVerdict(recording.coverage().applyTo(verdict), raftViolation);
+        }
+        if (verdict.kind() == Verdict.Kind.OK && recording.omittedFaults() != null) {
+            verdict = HistoryChecker.toUnknown(verdict, recording.omittedFaults());
         }
         printVerdict(
                 verdict,
@@ -322,6 +326,19 @@ public final class CheckCommand implements Callable<Integer> {
                     settings);
         }
         return exitCodeFor(verdict, written);
+    }
+
+    private boolean writeHistory(ConsistencyCheckRun.Recording recording, @Nullable Path historyFile) {
+        return ResultFiles.write(shell, "The history", historyFile, file -> {
+            try (Writer out = Files.newBufferedWriter(file)) {
+                if (recording.txns() != null) {
+                    recording.txns().write(out);
+                } else {
+                    (file.toString().endsWith(".edn") ? HistoryFormat.EDN : HistoryFormat.JSON)
+                            .write(recording.history(), out);
+                }
+            }
+        });
     }
 
     private static MinimumLoad computeMinimumLoadForVerdict(
@@ -462,10 +479,11 @@ public final class CheckCommand implements Callable<Integer> {
     @Command(
             name = "run",
             header = "Run a workload for a while and check its history.",
-            description = "%nThe workload's keys begin with check: and stay in the cluster. If the cluster runs"
+            description = "%nThe workload's keys begin with check: and stay in the cluster. The verdict is unknown if"
+ + " a requested fault did not run. If the cluster runs"
                     + " your own program, keys and values are numbers, any state that it reports is checked"
                     + " against the rules of Raft, and the run stops at the first violation. The verdict is"
-                    + " unknown if the program is not answering at the end, if no cas succeeded, or if the"
+                    + " also unknown if the program is not answering at the end, if no cas succeeded, or if the"
                     + " faults had no effect.",
             footer = {
                 "  Run a workload for a minute:",
@@ -479,9 +497,8 @@ public final class CheckCommand implements Callable<Integer> {
         @Option(
                 names = "--for",
                 paramLabel = "TIME",
-                defaultValue = "30s",
-                description = "How long to run (default 30s).")
-        private String time;
+                description = "How long to run (default: 30s, or until each kind of fault has run).")
+        private @Nullable String time;
 
         @Option(
                 names = "--nemesis",
@@ -498,18 +515,30 @@ public final class CheckCommand implements Callable<Integer> {
         @Mixin
         private final NemesisOptions nemesis = new NemesisOptions();
 
+        private long forMs;
+
+        /** Lengthens a run without {@code --for} until its schedule contains every requested type of fault. */
+        private long resolveDurationMs(SystemUnderTest cluster) {
+            if (time == null && kinds != null) {
+                forMs = nemesis.findSufficientDurationMs(
+                        kinds, cluster, options.seed(), forMs, /* estimatesLeader= */ true);
+            }
+            return forMs;
+        }
+
         @Override
         public Integer call() throws Exception {
-            long forMs = Durations.parseMs(time);
+            forMs = time == null ? DEFAULT_DURATION_MS : Durations.parseMs(time);
             RunSettings settings = resolveSettings(options);
             try (ConsistencyCheckRun check =
-                            startCheck(options, settings, nemesis, kinds, forMs, /* repeatSchedule= */ false);
+                            startCheck(options, settings, nemesis, kinds, this::resolveDurationMs, time == null);
                     StopRequest stop = new StopRequest(shell)) {
+                long maxMs = time == null ? MAX_SCHEDULE_ROUNDS * forMs : forMs;
                 long elapsedMs = 0;
-                while (elapsedMs < forMs
+                while (elapsedMs < (check.hasRunEveryFaultType() ? forMs : maxMs)
                         && !shouldStopEarly(check, settings, elapsedMs)
-                        && !stop.awaitStop(Math.min(POLL_INTERVAL_MS, forMs - elapsedMs))) {
-                    elapsedMs = Math.min(elapsedMs + POLL_INTERVAL_MS, forMs);
+                        && !stop.awaitStop(Math.min(POLL_INTERVAL_MS, maxMs - elapsedMs))) {
+                    elapsedMs = Math.min(elapsedMs + POLL_INTERVAL_MS, maxMs);
                     if (shell.console().isStderrTty()
                             && (elapsedMs % PROGRESS_INTERVAL_MS == 0 || elapsedMs == forMs)) {
                         shell.output().printInfo(Durations.format(elapsedMs) + "  " + check.formatProgress());
@@ -551,7 +580,7 @@ public final class CheckCommand implements Callable<Integer> {
             }
             RunSettings next = resolveSettings(options);
             backgroundRun =
-                    startCheck(options, next, nemesis, kinds, BACKGROUND_SCHEDULE_MS, /* repeatSchedule= */ true);
+                    startCheck(options, next, nemesis, kinds, cluster -> BACKGROUND_SCHEDULE_MS, /* repeatSchedule= */ true);
             backgroundSettings = next;
             return 0;
         }

@@ -15,6 +15,7 @@ import kvctl.cli.verify.workload.ClusterTimeline;
 import kvctl.cli.verify.workload.LinearizabilityWorkload;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.client.KvClient;
+import kvctl.cluster.view.Poll;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +33,11 @@ final class ConsistencyCheckRun implements AutoCloseable {
      * it enough CPU time.
      */
     private static final long MAX_INTERIM_SEARCH_STEPS = 100_000;
+
+    /** How long the end of a run waits for the first shard that the nemesis has moved to arrive. */
+    private static final long MIGRATION_TIMEOUT_MS = 15_000;
+
+    private static final long MIGRATION_POLL_INTERVAL_MS = 50;
 
     private final SystemUnderTest cluster;
     private final List<KvClient> connections = new ArrayList<>();
@@ -57,13 +63,15 @@ final class ConsistencyCheckRun implements AutoCloseable {
      *     {@code history} is only a simplified view of it
      * @param lastFailure the error message of the most recent failed request, or null if no request failed
      * @param coverage what the run exercised in an external program, or null for kvctl's own nodes
+     * @param omittedFaults which of the requested faults did not run, or null if all did
      */
     record Recording(
             History history,
             @Nullable TxnHistory txns,
             ClusterTimeline timeline,
             @Nullable String lastFailure,
-            @Nullable ProgramCoverage coverage) {}
+            @Nullable ProgramCoverage coverage,
+            @Nullable String omittedFaults) {}
 
     /**
      * Starts the workload, the cluster monitor and, if there is a fault schedule, the nemesis.
@@ -131,9 +139,7 @@ final class ConsistencyCheckRun implements AutoCloseable {
      * @param skipsRecovery whether not to wait for the external program, because it has failed or the user is waiting
      */
     Recording finish(boolean skipsRecovery) throws InterruptedException {
-        if (nemesis != null) {
-            nemesis.close();
-        }
+        String omittedFaults = nemesis == null ? null : stopNemesis(nemesis);
         if (program != null) {
             if (!skipsRecovery && !hasFoundViolation) {
                 program.awaitRecovery(logger);
@@ -143,14 +149,6 @@ final class ConsistencyCheckRun implements AutoCloseable {
         ClusterTimeline timeline = monitor.stopAndBuildTimeline(startNs);
         workload.stop();
         workload.awaitTermination(DRAIN_TIMEOUT_MS);
-        if (nemesis != null && program == null) { // The coverage summary of a program already lists omitted faults.
-            List<String> omitted =
-                    nemesis.findOmittedTypes(!timeline.migrations().isEmpty());
-            if (!omitted.isEmpty()) {
-                logger.accept("warning: these requested faults never ran: " + String.join(", ", omitted)
-                        + ". The verdict does not cover them; run the check longer.");
-            }
-        }
         TxnHistory txnHistory =
                 txns == null ? null : new TxnHistory(txns.operations(), TxnHistoryChecker.clockTolerance(timeline));
         History history = txnHistory == null ? recorder.history() : txnHistory.outline();
@@ -159,7 +157,23 @@ final class ConsistencyCheckRun implements AutoCloseable {
                 txnHistory,
                 timeline,
                 workload.lastFailure(),
-                program == null ? null : program.computeCoverage(history, timeline, schedule));
+                program == null ? null : program.computeCoverage(history, timeline, schedule),
+                omittedFaults);
+    }
+
+    /** Removes all faults, and returns which of the requested ones did not run, or null if all did. */
+    private @Nullable String stopNemesis(Nemesis running) {
+        running.close();
+        if (running.hasRun(NemesisSchedule.FaultType.MOVE)
+                && !Poll.until(MIGRATION_TIMEOUT_MS, MIGRATION_POLL_INTERVAL_MS, monitor::hasSeenMigration)) {
+            return "the fault 'move' was requested, but no shard has moved; 'kvctl migrations' shows why";
+        }
+        return running.describeOmittedTypes();
+    }
+
+    /** Returns whether each requested type of fault has run. */
+    boolean hasRunEveryFaultType() {
+        return nemesis == null || nemesis.hasRunEveryType();
     }
 
     @Override

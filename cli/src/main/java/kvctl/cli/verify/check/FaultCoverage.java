@@ -61,7 +61,7 @@ record FaultCoverage(
         } else if (requested.isEmpty()) {
             return null;
         } else if (injected.isEmpty()) {
-            return "faults were requested, but none was injected; run the check longer, such as --for 30s";
+            return "faults were requested, but none was injected; run the check longer, or without --for";
         }
         // Partitions must be effective by themselves, because a kill does not test what a deposed leader does.
         List<InjectedFault> cuts =
@@ -84,14 +84,6 @@ record FaultCoverage(
                     + Durations.format(longestDurationMs(outages)) + "; run the check longer, such as --for 30s";
         }
         return null;
-    }
-
-    /** Returns the names of the requested fault types that were never injected. */
-    List<String> omittedTypes() {
-        return requested.stream()
-                .filter(type -> faultsOf(type).isEmpty())
-                .map(FaultType::optionName)
-                .toList();
     }
 
     /** Returns one line for each type of fault that was injected. */

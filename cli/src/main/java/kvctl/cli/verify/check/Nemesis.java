@@ -1,13 +1,17 @@
 package kvctl.cli.verify.check;
 
-import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import kvctl.cli.core.shell.SignalDispatcher;
 import kvctl.cli.verify.workload.SystemUnderTest;
+import kvctl.client.KvException;
+import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -19,6 +23,8 @@ import org.jspecify.annotations.Nullable;
 final class Nemesis implements AutoCloseable {
     private static final long READINESS_POLL_INTERVAL_MS = 50;
     private static final long MAX_READINESS_WAIT_MS = 10_000;
+    private static final long RETRY_INTERVAL_MS = 250;
+    private static final long MAX_RETRY_TIME_MS = 5_000;
 
     /** Influences and observes the faults. All methods are called on the nemesis thread. */
     interface Listener {
@@ -52,7 +58,8 @@ final class Nemesis implements AutoCloseable {
     private final CountDownLatch stopRequested = new CountDownLatch(1);
     private final Thread thread;
     private final SignalDispatcher.Registration healOnSignal;
-    private final Set<NemesisSchedule.FaultType> injectedTypes = new HashSet<>();
+    private final Set<NemesisSchedule.FaultType> completedTypes = ConcurrentHashMap.newKeySet();
+    private final Map<NemesisSchedule.FaultType, String> lastErrors = new ConcurrentHashMap<>();
     private long startNs;
     private volatile boolean healed;
     private int injectedFaultCount;
@@ -89,7 +96,7 @@ final class Nemesis implements AutoCloseable {
                             || !fault.directlyFollows(previous) && postponeUntilReadyOrStop(fault)) {
                         return;
                     }
-                    injectAndHeal(fault);
+                    injectWithRetries(fault);
                     previous = fault;
                 }
                 startNs += TimeUnit.MILLISECONDS.toNanos(schedule.periodMs());
@@ -113,8 +120,42 @@ final class Nemesis implements AutoCloseable {
         return false;
     }
 
-    private void injectAndHeal(NemesisSchedule.ScheduledFault fault) {
-        String command = listener.beforeInjection(fault);
+    /**
+     * Runs a fault. Until its type has run once, a failed command is repeated and postpones the schedule, because the
+     * cluster may still be recovering from the previous fault.
+     */
+    private void injectWithRetries(NemesisSchedule.ScheduledFault fault) {
+        long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(MAX_RETRY_TIME_MS);
+        while (injectAndHeal(fault) && !completedTypes.contains(fault.kind()) && System.nanoTime() - deadlineNs < 0) {
+            startNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(RETRY_INTERVAL_MS - fault.atMs());
+            if (sleepUntilTimeOrStop(fault.atMs())) {
+                return;
+            }
+        }
+    }
+
+    /** Returns the command with another target if it would move a shard to the group that already has it. */
+    private String avoidMoveToOwner(String command) {
+        String[] args = command.split(" ", -1);
+        if (!args[0].equals("move")) {
+            return command;
+        }
+        try {
+            ShardMap map = cluster.fetchShardMap();
+            List<ShardMap.Group> groups = map.dataGroups();
+            ShardMap.Group owner = map.owner(Integer.parseInt(args[1]));
+            if (owner != null && owner.name().equals(args[2])) {
+                args[2] = groups.get((groups.indexOf(owner) + 1) % groups.size()).name();
+            }
+            return String.join(" ", args);
+        } catch (KvException | UserException e) {
+            return command; // The command itself reports an unreachable cluster.
+        }
+    }
+
+    /** Injects a fault and removes it when its time is up. Returns true if it failed, and a retry may succeed. */
+    private boolean injectAndHeal(NemesisSchedule.ScheduledFault fault) {
+        String command = avoidMoveToOwner(listener.beforeInjection(fault));
         long faultId = cluster.faultLog().recordStart(command, System.nanoTime());
         boolean injected = false;
         try {
@@ -123,15 +164,16 @@ final class Nemesis implements AutoCloseable {
             injected = code == 0;
             logger.accept(command + (injected ? "" : "   (exit code " + code + ")"));
             if (!injected) {
+                lastErrors.put(fault.kind(), "'" + command + "' failed: " + cluster.lastCommandError());
                 listener.onInjectionFailed(fault, command, code);
             }
             if (!injected && code != ExitCode.CONFLICT.code()) {
                 // Skip a fault whose command failed. A conflict, for example with a configuration change in progress,
                 // does not count as a failure.
-                return;
+                return code != ExitCode.USAGE.code();
             }
             if (injected) {
-                recordInjection(fault.kind());
+                countInjection();
             }
             if (listener.needsFullDuration()) {
                 startNs = injectedNs - TimeUnit.MILLISECONDS.toNanos(fault.atMs());
@@ -143,8 +185,10 @@ final class Nemesis implements AutoCloseable {
             if (fault.healCommand() != null) {
                 cluster.runCommand(fault.healCommand());
             }
+            return false;
         } finally {
             if (injected) {
+                completedTypes.add(fault.kind());
                 cluster.faultLog().recordEnd(faultId, System.nanoTime());
             } else {
                 cluster.faultLog().discard(faultId);
@@ -174,22 +218,35 @@ final class Nemesis implements AutoCloseable {
         }
     }
 
-    private synchronized void recordInjection(NemesisSchedule.FaultType type) {
+    private synchronized void countInjection() {
         injectedFaultCount++;
-        injectedTypes.add(type);
     }
 
-    /**
-     * Returns the names of the requested fault types that have not been injected.
-     *
-     * @param hasShardMoved whether a shard has changed its owner; a move to the current owner succeeds without effect
-     */
-    synchronized List<String> findOmittedTypes(boolean hasShardMoved) {
-        return schedule.requestedTypes().stream()
-                .filter(type ->
-                        !injectedTypes.contains(type) || (type == NemesisSchedule.FaultType.MOVE && !hasShardMoved))
-                .map(NemesisSchedule.FaultType::optionName)
-                .toList();
+    /** Returns whether a fault of the type has been injected, and its time is up. */
+    boolean hasRun(NemesisSchedule.FaultType type) {
+        return completedTypes.contains(type);
+    }
+
+    boolean hasRunEveryType() {
+        return completedTypes.containsAll(schedule.requestedTypes());
+    }
+
+    /** Returns which of the requested fault types have not run and what to do about it, or null if all have run. */
+    @Nullable
+    String describeOmittedTypes() {
+        List<NemesisSchedule.FaultType> omitted =
+                schedule.requestedTypes().stream().filter(type -> !hasRun(type)).toList();
+        if (omitted.isEmpty()) {
+            return null;
+        }
+        return "these requested faults never ran: "
+                + omitted.stream().map(NemesisSchedule.FaultType::optionName).collect(Collectors.joining(", "))
+                + "; "
+                + omitted.stream()
+                        .filter(lastErrors::containsKey)
+                        .map(lastErrors::get)
+                        .findFirst()
+                        .orElse("run longer or without --for, or request fewer faults");
     }
 
     /** Returns the number of faults injected so far. */

@@ -31,6 +31,9 @@ import picocli.CommandLine.Option;
             "    nemesis stop"
         })
 public final class NemesisCommand {
+    private static final String DEFAULT_FAULTS = "kill,pause,partition,one-way,delay,drop";
+    private static final long DEFAULT_DURATION_MS = 60_000;
+
     private final Shell shell;
     private final Supplier<SystemUnderTest> clusterFactory;
     private SystemUnderTest cluster;
@@ -52,18 +55,16 @@ public final class NemesisCommand {
                 names = "--faults",
                 paramLabel = "FAULTS",
                 completionCandidates = NemesisSchedule.FaultTypeCompletions.class,
-                defaultValue = "kill,pause,partition,one-way,delay,drop",
                 description = "The faults to inject, separated by commas: kill, pause, partition, isolate,"
                         + " one-way, delay, drop, duplicate, reorder, clog, disk, clock, move; cut means"
-                        + " partition, isolate and one-way; or all (default: kill,pause,partition,one-way,delay,drop).")
-        private String kinds;
+                        + " partition, isolate and one-way; or all (default: " + DEFAULT_FAULTS + ").")
+        private @Nullable String kinds;
 
         @Option(
                 names = "--for",
                 paramLabel = "TIME",
-                defaultValue = "1m",
-                description = "How long to run (default 1m).")
-        private String time;
+                description = "How long to run (default: 1m, or as long as it takes to inject each kind of fault).")
+        private @Nullable String time;
 
         @Option(names = "--seed", paramLabel = "N", description = "The random seed for the schedule (default: random).")
         private @Nullable Long seed;
@@ -71,23 +72,35 @@ public final class NemesisCommand {
         @Mixin
         private final NemesisOptions nemesis = new NemesisOptions();
 
-        long durationMs() {
-            return Durations.parseMs(time);
+        String kinds() {
+            return kinds == null ? DEFAULT_FAULTS : kinds;
         }
 
         long seed() {
-            return seed == null ? ThreadLocalRandom.current().nextInt(1_000_000) : seed;
+            if (seed == null) {
+                seed = (long) ThreadLocalRandom.current().nextInt(1_000_000);
+            }
+            return seed;
+        }
+
+        long durationMs(SystemUnderTest target) {
+            return time != null
+                    ? Durations.parseMs(time)
+                    : nemesis.findSufficientDurationMs(
+                            kinds(), target, seed(), DEFAULT_DURATION_MS, /* estimatesLeader= */ false);
+        }
+
+        NemesisSchedule createSchedule(SystemUnderTest target) {
+            return nemesis.createSchedule(kinds(), target, seed(), durationMs(target), /* estimatesLeader= */ false);
         }
     }
 
     private Nemesis startNemesis(Options options) {
         cluster = clusterFactory.get();
-        long seed = options.seed();
-        NemesisSchedule schedule = options.nemesis.createSchedule(
-                options.kinds, cluster, seed, options.durationMs(), /* estimatesLeader= */ false);
+        NemesisSchedule schedule = options.createSchedule(cluster);
         cluster.requireFaultPermission();
         NemesisOptions.requireEffectiveLinks(schedule, cluster);
-        shell.output().printInfo(NemesisOptions.formatSchedule(schedule, seed));
+        shell.output().printInfo(NemesisOptions.formatSchedule(schedule, options.seed()));
         return new Nemesis(schedule, cluster, shell.output()::printInfo);
     }
 
@@ -104,6 +117,7 @@ public final class NemesisCommand {
     @Command(
             name = "run",
             header = "Inject faults for a while; all are removed at the end or on Ctrl-C.",
+            description = "%nThe exit code is 12 if no fault ran, or if one that --faults names did not.",
             footer = {"  Inject faults for 30 seconds:", "    kvctl nemesis run --for 30s"})
     public final class RunSubcommand implements Callable<Integer> {
         @Mixin
@@ -116,13 +130,7 @@ public final class NemesisCommand {
         public Integer call() {
             if (plan) {
                 try (SystemUnderTest target = clusterFactory.get()) {
-                    options.nemesis
-                            .createSchedule(
-                                    options.kinds,
-                                    target,
-                                    options.seed(),
-                                    options.durationMs(),
-                                    /* estimatesLeader= */ false)
+                    options.createSchedule(target)
                             .toScript()
                             .forEach(shell.console()::println);
                 }
@@ -131,8 +139,13 @@ public final class NemesisCommand {
             }
             try (StopRequest stop = new StopRequest(shell)) {
                 Nemesis nemesis = startNemesis(options);
-                stop.awaitStop(options.durationMs());
+                stop.awaitStop(options.durationMs(cluster));
                 stopNemesis(nemesis);
+                String omitted = nemesis.describeOmittedTypes();
+                boolean isIncomplete = options.kinds == null ? nemesis.injectedFaultCount() == 0 : omitted != null;
+                if (isIncomplete && !stop.isStopRequested()) {
+                    throw new UserException(ExitCode.UNDECIDED, "The run is incomplete.", omitted);
+                }
                 return stop.exitCode();
             }
         }

@@ -50,7 +50,7 @@ final class NemesisOptions {
                 new NemesisSchedule.ClusterLayout(nodes, groups, map.shardGroups().length);
         if (!map.isOfPrograms()) {
             return NemesisSchedule.generate(
-                    seed, NemesisSchedule.parseFaultTypes(kinds), layout, durationMs, intervalMs, keepQuorum);
+                    seed, NemesisSchedule.parseFaultTypes(kinds, layout), layout, durationMs, intervalMs, keepQuorum);
         }
         List<NemesisSchedule.FaultType> supportedKinds =
                 NemesisSchedule.parseExternalProgramFaultTypes(kinds, cluster.runsExternalTcpProgram());
@@ -59,6 +59,16 @@ final class NemesisOptions {
                 .withPartitionFirst();
         schedule = nodes.size() < 3 ? schedule : schedule.withElectionStress(layout, intervalMs, seed);
         return schedule.withLongFaults(durationMs, seed);
+    }
+
+    /** Returns the shortest duration of at least {@code minMs} whose schedule contains each requested type of fault. */
+    long findSufficientDurationMs(
+            String kinds, SystemUnderTest cluster, long seed, long minMs, boolean estimatesLeader) {
+        long durationMs = minMs;
+        while (!createSchedule(kinds, cluster, seed, durationMs, estimatesLeader).containsEveryRequestedType()) {
+            durationMs += Durations.parseMs(every);
+        }
+        return durationMs;
     }
 
     /** Rejects a schedule with link faults if the external program's traffic does not pass through kvctl. */

@@ -39,6 +39,10 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs, List<FaultTyp
         return new NemesisSchedule(faults, ms, requestedTypes);
     }
 
+    boolean containsEveryRequestedType() {
+        return faults.stream().map(ScheduledFault::kind).toList().containsAll(requestedTypes);
+    }
+
     /** The types of fault that a nemesis can inject. */
     enum FaultType {
         KILL,
@@ -147,6 +151,22 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs, List<FaultTyp
         return kinds.stream().distinct().toList();
     }
 
+    /** Parses a list of fault types for kvctl's own nodes. With one group, {@code all} does not include moves. */
+    static List<FaultType> parseFaultTypes(String names, ClusterLayout layout) {
+        boolean canMove = layout.groups().size() > 1;
+        if (!canMove && isNamed(FaultType.MOVE, names)) {
+            throw UserException.usage(
+                    "The fault 'move' needs two groups.", "omit it, or add a group with 'kvctl join GROUP NODE...'");
+        }
+        return parseFaultTypes(names).stream()
+                .filter(kind -> canMove || kind != FaultType.MOVE)
+                .toList();
+    }
+
+    private static boolean isNamed(FaultType kind, String names) {
+        return Stream.of(names.split(",")).anyMatch(name -> name.trim().equals(kind.optionName()));
+    }
+
     /**
      * Parses a list of fault types for a cluster that runs an external program. Such a cluster has no shards, and kvctl
      * cannot manipulate its disks or clocks, so those faults are excluded.
@@ -160,7 +180,7 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs, List<FaultTyp
         List<FaultType> unsupported = new ArrayList<>(List.of(FaultType.DISK, FaultType.CLOCK, FaultType.MOVE));
         unsupported.addAll(messageFaults);
         for (FaultType kind : unsupported) {
-            if (Stream.of(names.split(",")).anyMatch(name -> name.trim().equals(kind.optionName()))) {
+            if (isNamed(kind, names)) {
                 String needs = messageFaults.contains(kind)
                         ? "messages, and the links of this cluster carry streams of bytes."
                         : "kvctl's own nodes, and this cluster runs a program.";

@@ -108,11 +108,11 @@ final class ProgramCheck implements AutoCloseable {
             summary.add("Faults");
             faults.format().forEach(line -> summary.add("  " + line));
         }
-        findOmissions(hasSuccessfulCas, faults).forEach(omission -> summary.add("Left out: " + omission + "."));
+        findOmissions(hasSuccessfulCas).forEach(omission -> summary.add("Left out: " + omission + "."));
         return new ProgramCoverage(summary, livenessProblem, coverageProblem);
     }
 
-    private List<String> findOmissions(boolean hasSuccessfulCas, FaultCoverage faults) {
+    private List<String> findOmissions(boolean hasSuccessfulCas) {
         List<String> omissions = new ArrayList<>();
         if (!probe.isReadOfMissingKeyAnswered()) {
             omissions.add("reading a missing key, which failed");
@@ -123,9 +123,6 @@ final class ProgramCheck implements AutoCloseable {
             omissions.add("cas, which never succeeded");
         } else if (!probe.isCasOnMissingKeyAnswered()) {
             omissions.add("cas on a missing key, which got no definite answer");
-        }
-        if (!faults.omittedTypes().isEmpty()) {
-            omissions.add(String.join(", ", faults.omittedTypes()) + ", which the run did not inject");
         }
         return omissions;
     }

@@ -2,6 +2,7 @@ package kvctl.cli.verify.check;
 
 import java.util.List;
 import kvctl.check.Verdict;
+import kvctl.cli.verify.workload.HistoryChecker;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,16 +33,6 @@ record ProgramCoverage(
             case UNKNOWN -> livenessProblem;
             case OK -> livenessProblem != null ? livenessProblem : coverageProblem;
         };
-        return problem == null
-                ? verdict
-                : new Verdict(
-                        Verdict.Kind.UNKNOWN,
-                        null,
-                        problem,
-                        List.of(),
-                        List.of(),
-                        false,
-                        verdict.counts(),
-                        verdict.stale());
+        return problem == null ? verdict : HistoryChecker.toUnknown(verdict, problem);
     }
 }

@@ -12,6 +12,7 @@ public final class ClusterMonitor implements AutoCloseable {
     private final SystemUnderTest cluster;
     private final TimelineBuilder timelineBuilder = new TimelineBuilder(System::nanoTime);
     private final PollingLoop loop = PollingLoop.withFixedDelay("kvctl-watch", POLL_INTERVAL_MS, this::poll);
+    private volatile boolean hasSeenMigration;
 
     public ClusterMonitor(SystemUnderTest cluster) {
         this.cluster = cluster;
@@ -20,6 +21,12 @@ public final class ClusterMonitor implements AutoCloseable {
 
     private void poll() {
         timelineBuilder.addSnapshot(cluster.pollClusterSnapshot());
+        hasSeenMigration = timelineBuilder.hasSeenMigration();
+    }
+
+    /** Returns whether a shard has changed its owner since the monitor started. May be called from any thread. */
+    public boolean hasSeenMigration() {
+        return hasSeenMigration;
     }
 
     /** Stops polling and returns the timeline of events since {@code startNs}. */

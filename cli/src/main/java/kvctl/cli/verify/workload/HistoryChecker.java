@@ -54,6 +54,12 @@ public final class HistoryChecker {
         return budgetExhausted ? checker.apply(usual.times(RETRY_BUDGET_FACTOR)) : verdict;
     }
 
+    /** Returns the verdict {@code UNKNOWN} for the same history, for a reason that concerns no single key. */
+    public static Verdict toUnknown(Verdict verdict, String reason) {
+        return new Verdict(
+                Verdict.Kind.UNKNOWN, null, reason, List.of(), List.of(), false, verdict.counts(), verdict.stale());
+    }
+
     /**
      * Adjusts the verdict for an imported history, whose keys may have had initial values that it does not record. If
      * the verdict depends on such a value, the result is undecided and its reason tells the user how to specify the

@@ -221,6 +221,11 @@ public final class SystemUnderTest implements AutoCloseable {
         return commands.run(Tokenizer.tokenize(commandLine).args());
     }
 
+    /** Fetches the current shard map. Must be called from the thread that calls {@link #runCommand}. */
+    public ShardMap fetchShardMap() {
+        return quietShell.connection().fetchShardMap();
+    }
+
     /** Returns what the last {@link #runCommand} printed to standard error, as one line. */
     public String lastCommandError() {
         return commandErrors.toString(StandardCharsets.UTF_8).strip().replaceAll("\\s*\\n\\s*", " ");

@@ -60,6 +60,11 @@ final class TimelineBuilder {
         }
     }
 
+    /** Returns whether a shard has moved from one group to another. */
+    boolean hasSeenMigration() {
+        return pastOwners.stream().anyMatch(owner -> owner.group() != null);
+    }
+
     private void updateFaults(Map<String, Long> faults, long nowNs) {
         activeFaults.entrySet().removeIf(each -> {
             boolean healed = !faults.containsKey(each.getKey());

@@ -71,12 +71,11 @@ final class FaultCoverageTest {
     }
 
     @Test
-    void reportsEffectsByTypeAndNamesOmittedTypes() {
+    void reportsEffectsByType() {
         FaultCoverage coverage =
                 coverageOf(LONG_ISOLATION, new InjectedFault(FaultType.ISOLATE, 1_000, 2, 0, true, true));
         assertThat(coverage.format())
                 .containsExactly("isolate: 2 times, for up to 9.0 s; 42 messages affected, 7 requests failed,"
                         + " 1 leader change seen");
-        assertThat(coverage.omittedTypes()).containsExactly("kill");
     }
 }

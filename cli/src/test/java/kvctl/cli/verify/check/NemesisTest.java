@@ -4,15 +4,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import kvctl.cli.CommandDispatcher;
 import kvctl.cli.FakeNodeTestBase;
 import kvctl.cli.command.launch.LocalNodeProcessControl;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.verify.check.NemesisSchedule.FaultType;
 import kvctl.cli.verify.workload.FaultLog;
 import kvctl.cli.verify.workload.SystemUnderTest;
+import kvctl.text.ExitCode;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests how long the nemesis injects faults, and what it reports when it stops. */
 final class NemesisTest extends FakeNodeTestBase {
@@ -26,18 +32,71 @@ final class NemesisTest extends FakeNodeTestBase {
     }
 
     @Test
-    void failedFaultsAndMovesWithoutEffectCountAsOmitted() {
+    void failedFaultCountsAsOmitted() {
         List<NemesisSchedule.ScheduledFault> faults = List.of(
-                new NemesisSchedule.ScheduledFault(NemesisSchedule.FaultType.KILL, 0, "no-such-command", 0, null),
-                new NemesisSchedule.ScheduledFault(NemesisSchedule.FaultType.DROP, 0, "version", 0, null),
-                new NemesisSchedule.ScheduledFault(NemesisSchedule.FaultType.MOVE, 0, "version", 0, null));
-        withNemesis(
-                new NemesisSchedule(faults, 0, NemesisSchedule.parseFaultTypes("kill,pause,drop,move")), nemesis -> {
-                    await().until(() -> nemesis.injectedFaultCount() == 2);
+                new NemesisSchedule.ScheduledFault(FaultType.KILL, 0, "no-such-command", 0, null),
+                new NemesisSchedule.ScheduledFault(FaultType.DROP, 0, "version", 0, null));
+        withNemesis(new NemesisSchedule(faults, 0, NemesisSchedule.parseFaultTypes("kill,pause,drop")), nemesis -> {
+            await().until(() -> nemesis.hasRun(FaultType.DROP));
 
-                    assertThat(nemesis.findOmittedTypes(true)).containsExactly("kill", "pause");
-                    assertThat(nemesis.findOmittedTypes(false)).containsExactly("kill", "pause", "move");
-                });
+            assertThat(nemesis.hasRunEveryType()).isFalse();
+            assertThat(nemesis.describeOmittedTypes()).contains("never ran: kill, pause;", "'no-such-command' failed");
+        });
+    }
+
+    @Test
+    void firstFaultOfATypeIsRepeatedUntilItSucceeds() {
+        NemesisSchedule.ScheduledFault fault = new NemesisSchedule.ScheduledFault(FaultType.DROP, 0, "get k", 0, null);
+        withNemesis(new NemesisSchedule(List.of(fault), 0, List.of(FaultType.DROP)), nemesis -> {
+            await().until(() -> nemesis.describeOmittedTypes().contains("'get k' failed"));
+            assertThat(kv.run("put", "k", "v")).isZero();
+
+            await().until(nemesis::hasRunEveryType);
+        });
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void runThatEndsBeforeARequestedFaultHasNoVerdict(FaultType type) {
+        node.enableSharding();
+        String name = type.optionName();
+
+        assertThat(kv.run("check", "run", "--for=100ms", "--min-ops=0", "--clients=1", "--nemesis=" + name))
+                .as(kv::err)
+                .isEqualTo(ExitCode.UNDECIDED.code());
+        assertThat(kv.out()).contains("\nunknown\t", "never ran: " + name + ";");
+        assertThat(kv.run("nemesis", "run", "--for=1ms", "--faults=" + name)).isEqualTo(ExitCode.UNDECIDED.code());
+        assertThat(kv.err()).contains("never ran: " + name + ";");
+    }
+
+    @Test
+    void scheduleWithoutADurationContainsEveryType() {
+        node.enableSharding();
+
+        assertThat(kv.run("nemesis", "run", "--faults=all", "--every=20s", "--plan")).isZero();
+
+        assertThat(Stream.of(FaultType.values()))
+                .map(type -> type == FaultType.ONE_WAY ? "cut" : type.optionName())
+                .allSatisfy(command -> assertThat(kv.out()).contains("\n" + command + " "));
+    }
+
+    @Test
+    void moveNeedsTwoGroups() {
+        assertError(2, "The fault 'move' needs two groups.", "nemesis", "run", "--faults=move", "--plan");
+        assertThat(kv.run("nemesis", "run", "--faults=all", "--plan")).isZero();
+        assertThat(kv.out()).doesNotContain("move");
+    }
+
+    @Test
+    void moveNeverTargetsTheOwner() {
+        node.enableSharding();
+        List<String> commands = new CopyOnWriteArrayList<>();
+        NemesisSchedule.ScheduledFault fault =
+                new NemesisSchedule.ScheduledFault(FaultType.MOVE, 0, "move 0 g1 --no-wait", 0, null);
+
+        withNemesis(new NemesisSchedule(List.of(fault), 0, List.of()), commands::add, nemesis -> await().until(() -> !commands.isEmpty()));
+
+        assertThat(commands.getFirst()).startsWith("move 0 g2 --no-wait");
     }
 
     @Test
@@ -62,10 +121,14 @@ final class NemesisTest extends FakeNodeTestBase {
     }
 
     private void withNemesis(NemesisSchedule schedule, Consumer<Nemesis> test) {
+        withNemesis(schedule, message -> {}, test);
+    }
+
+    private void withNemesis(NemesisSchedule schedule, Consumer<String> logger, Consumer<Nemesis> test) {
         try (Shell shell = new Shell(kv.console(), GlobalSettings.fromEnvironment(kv.env));
                 SystemUnderTest cluster = new SystemUnderTest(
                         shell, new CommandDispatcher(shell), new FaultLog(), LocalNodeProcessControl::new);
-                Nemesis nemesis = new Nemesis(schedule, cluster, message -> {})) {
+                Nemesis nemesis = new Nemesis(schedule, cluster, logger)) {
             test.accept(nemesis);
         }
     }
