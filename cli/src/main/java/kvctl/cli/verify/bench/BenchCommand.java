@@ -98,7 +98,7 @@ public final class BenchCommand implements Callable<Integer> {
     @Override
     public Integer call() throws InterruptedException {
         BenchPlan plan = options.toPlan();
-        ResultFiles.checkWritable(options.report);
+        ResultFiles.checkWritable(ResultFiles.Kind.REPORT, options.report);
         return runBenchmark(plan, new BenchResultWriter(shell, read.resolveReadMode(shell), ack.resolveAckMode(shell)));
     }
 
@@ -174,7 +174,7 @@ public final class BenchCommand implements Callable<Integer> {
         List<ClusterIncident> incidents = ClusterIncident.fromTimeline(timeline, timeSeries);
         timeSeries.mergeSparseBuckets();
         BenchHtmlReport page = new BenchHtmlReport(settings, result, timeSeries, incidents);
-        return ResultFiles.write(shell, "The report", options.report, file -> Files.writeString(file, page.render()));
+        return ResultFiles.write(shell, ResultFiles.Kind.REPORT, options.report, file -> Files.writeString(file, page.render()));
     }
 
     /** Returns the status of the first node that responds, or null if none does. */

@@ -139,7 +139,7 @@ public final class CheckCommand implements Callable<Integer> {
             throw UserException.usage("'check' needs run, start, status, stop or a FILE.", "kvctl check run --for 30s");
         }
         Reads reads = level == null ? null : ConsistencyLevels.parseReadLevel(level);
-        ResultFiles.checkWritable(report);
+        ResultFiles.checkWritable(ResultFiles.Kind.REPORT, report);
         HistoryFileLoader historyFiles = new HistoryFileLoader(shell, files);
         History history = historyFiles.history();
         if (history.operations().isEmpty()) {
@@ -183,8 +183,8 @@ public final class CheckCommand implements Callable<Integer> {
             ToLongFunction<SystemUnderTest> durationMs,
             boolean repeatSchedule) {
         LinearizabilityWorkload.Options load = options.toWorkloadOptions(settings.findings());
-        ResultFiles.checkWritable(settings.history());
-        ResultFiles.checkWritable(settings.report());
+        ResultFiles.checkWritable(ResultFiles.Kind.HISTORY, settings.history());
+        ResultFiles.checkWritable(ResultFiles.Kind.REPORT, settings.report());
         HttpResponseProbe.run(shell);
         SystemUnderTest cluster = clusterFactory.get();
         if (cluster.shardMap().isOfPrograms() && settings.findings() == null) {
@@ -329,7 +329,7 @@ public final class CheckCommand implements Callable<Integer> {
     }
 
     private boolean writeHistory(ConsistencyCheckRun.Recording recording, @Nullable Path historyFile) {
-        return ResultFiles.write(shell, "The history", historyFile, file -> {
+        return ResultFiles.write(shell, ResultFiles.Kind.HISTORY, historyFile, file -> {
             try (Writer out = Files.newBufferedWriter(file)) {
                 if (recording.txns() != null) {
                     recording.txns().write(out);
@@ -389,7 +389,7 @@ public final class CheckCommand implements Callable<Integer> {
     private boolean writeHtmlReport(
             Path reportFile, Verdict verdict, History history, @Nullable ClusterTimeline timeline, String title) {
         return ResultFiles.write(
-                shell, "The report", reportFile, file -> ReportPage.write(file, verdict, history, timeline, title));
+                shell, ResultFiles.Kind.REPORT, reportFile, file -> ReportPage.write(file, verdict, history, timeline, title));
     }
 
     /**
