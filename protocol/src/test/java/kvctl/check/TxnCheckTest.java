@@ -68,7 +68,8 @@ class TxnCheckTest {
     }
 
     private static Verdict.Kind verdictIfLinearizable(List<TxnOperation> history) {
-        boolean hasResult = history.stream().anyMatch(op -> op.outcome() != Outcome.UNKNOWN && op.outcome() != Outcome.FAILED);
+        boolean hasResult =
+                history.stream().anyMatch(op -> op.outcome() != Outcome.UNKNOWN && op.outcome() != Outcome.FAILED);
         return hasResult ? Verdict.Kind.OK : Verdict.Kind.UNKNOWN;
     }
 

@@ -148,9 +148,7 @@ final class LinearizabilityCheckIT {
                 "--every 1s --keys 50 --ops-per-s 300 --min-ops 40");
 
         assertThat(result.out()).contains("\nok\t");
-        assertThat(result.err())
-                .startsWith("schedule of seed 1:")
-                .contains("  until ", "kvctl keys check:");
+        assertThat(result.err()).startsWith("schedule of seed 1:").contains("  until ", "kvctl keys check:");
         assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
         kvctl.run("wait", "healthy", "--timeout", "60s").assertSuccess();
     }

@@ -68,9 +68,10 @@ final class ReadTokenIT {
                             .assertSuccess();
                 }
                 tested.add(CommandTable.lookup(line.split(" ")).fullName());
-                KvctlRunner.CommandResult result = reader.run(("-c 127.0.0.1:" + owner.basePort() + " --token-file "
-                                + tokens.resolve("read.token") + " " + line)
-                        .split(" "));
+                List<String> args = new ArrayList<>(
+                        List.of("-c", "127.0.0.1:" + owner.basePort(), "--token-file", tokens + "/read.token"));
+                args.addAll(line.matches("(check|nemesis) start.*") ? List.of("-e", line) : List.of(line.split(" ")));
+                KvctlRunner.CommandResult result = reader.run(args.toArray(String[]::new));
                 if (result.code() != 9 || !result.err().matches("(?s).*hint: [^\n]*token.*")) {
                     problems.add(line + " exited with " + result.code() + ": " + result.err());
                 }

@@ -78,7 +78,8 @@ public final class ScenarioRunner implements AutoCloseable {
         } else if (profile.hasFailedElection()) {
             return skip(
                     scenario,
-                    "the followers elected no new leader in Startup, on " + MAX_STARTUP_ATTEMPTS + " clusters in a row");
+                    "the followers elected no new leader in Startup, on " + MAX_STARTUP_ATTEMPTS
+                            + " clusters in a row");
         }
         return skip(
                 scenario,

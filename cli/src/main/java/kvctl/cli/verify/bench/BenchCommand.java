@@ -174,7 +174,8 @@ public final class BenchCommand implements Callable<Integer> {
         List<ClusterIncident> incidents = ClusterIncident.fromTimeline(timeline, timeSeries);
         timeSeries.mergeSparseBuckets();
         BenchHtmlReport page = new BenchHtmlReport(settings, result, timeSeries, incidents);
-        return ResultFiles.write(shell, ResultFiles.Kind.REPORT, options.report, file -> Files.writeString(file, page.render()));
+        return ResultFiles.write(
+                shell, ResultFiles.Kind.REPORT, options.report, file -> Files.writeString(file, page.render()));
     }
 
     /** Returns the status of the first node that responds, or null if none does. */

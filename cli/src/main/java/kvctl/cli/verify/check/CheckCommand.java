@@ -389,7 +389,10 @@ public final class CheckCommand implements Callable<Integer> {
     private boolean writeHtmlReport(
             Path reportFile, Verdict verdict, History history, @Nullable ClusterTimeline timeline, String title) {
         return ResultFiles.write(
-                shell, ResultFiles.Kind.REPORT, reportFile, file -> ReportPage.write(file, verdict, history, timeline, title));
+                shell,
+                ResultFiles.Kind.REPORT,
+                reportFile,
+                file -> ReportPage.write(file, verdict, history, timeline, title));
     }
 
     /**
@@ -480,7 +483,7 @@ public final class CheckCommand implements Callable<Integer> {
             name = "run",
             header = "Run a workload for a while and check its history.",
             description = "%nThe workload's keys begin with check: and stay in the cluster. The verdict is unknown if"
- + " a requested fault did not run. If the cluster runs"
+                    + " a requested fault did not run. If the cluster runs"
                     + " your own program, keys and values are numbers, any state that it reports is checked"
                     + " against the rules of Raft, and the run stops at the first violation. The verdict is"
                     + " also unknown if the program is not answering at the end, if no cas succeeded, or if the"
@@ -579,8 +582,8 @@ public final class CheckCommand implements Callable<Integer> {
                 throw new UserException(ExitCode.CONFLICT, "A check is already running.", "check stop stops it");
             }
             RunSettings next = resolveSettings(options);
-            backgroundRun =
-                    startCheck(options, next, nemesis, kinds, cluster -> BACKGROUND_SCHEDULE_MS, /* repeatSchedule= */ true);
+            backgroundRun = startCheck(
+                    options, next, nemesis, kinds, cluster -> BACKGROUND_SCHEDULE_MS, /* repeatSchedule= */ true);
             backgroundSettings = next;
             return 0;
         }

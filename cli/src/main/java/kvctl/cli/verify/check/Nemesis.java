@@ -145,7 +145,8 @@ final class Nemesis implements AutoCloseable {
             List<ShardMap.Group> groups = map.dataGroups();
             ShardMap.Group owner = map.owner(Integer.parseInt(args[1]));
             if (owner != null && owner.name().equals(args[2])) {
-                args[2] = groups.get((groups.indexOf(owner) + 1) % groups.size()).name();
+                args[2] =
+                        groups.get((groups.indexOf(owner) + 1) % groups.size()).name();
             }
             return String.join(" ", args);
         } catch (KvException | UserException e) {

@@ -130,9 +130,7 @@ public final class NemesisCommand {
         public Integer call() {
             if (plan) {
                 try (SystemUnderTest target = clusterFactory.get()) {
-                    options.createSchedule(target)
-                            .toScript()
-                            .forEach(shell.console()::println);
+                    options.createSchedule(target).toScript().forEach(shell.console()::println);
                 }
                 shell.console().flush();
                 return 0;

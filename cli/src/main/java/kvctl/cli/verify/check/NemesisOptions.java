@@ -65,7 +65,8 @@ final class NemesisOptions {
     long findSufficientDurationMs(
             String kinds, SystemUnderTest cluster, long seed, long minMs, boolean estimatesLeader) {
         long durationMs = minMs;
-        while (!createSchedule(kinds, cluster, seed, durationMs, estimatesLeader).containsEveryRequestedType()) {
+        while (!createSchedule(kinds, cluster, seed, durationMs, estimatesLeader)
+                .containsEveryRequestedType()) {
             durationMs += Durations.parseMs(every);
         }
         return durationMs;

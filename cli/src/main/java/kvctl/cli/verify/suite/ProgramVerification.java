@@ -65,7 +65,8 @@ final class ProgramVerification {
             if (stop.isStopRequested() || report.countOutcomes(CaseOutcome.Verdict.SKIP) == 0) {
                 return stop.exitCode();
             }
-            report.printMessage("The verdict is unknown. Remove the reasons for the skips, or name the scenarios that apply.");
+            report.printMessage(
+                    "The verdict is unknown. Remove the reasons for the skips, or name the scenarios that apply.");
             return ExitCode.UNDECIDED.code();
         }
     }

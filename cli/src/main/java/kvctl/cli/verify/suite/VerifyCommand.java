@@ -217,7 +217,8 @@ public final class VerifyCommand implements Callable<Integer> {
             report.printSummary(effectiveSeed, names -> "kvctl verify " + names + " --seed " + effectiveSeed);
             int exitCode = run.exitCode() == 0 && namesSimulatedCase() ? ExitCode.UNDECIDED.code() : run.exitCode();
             if (exitCode == ExitCode.UNDECIDED.code()) {
-                report.printMessage("The verdict is unknown. Remove the reasons for the skips, or name the cases that apply.");
+                report.printMessage(
+                        "The verdict is unknown. Remove the reasons for the skips, or name the cases that apply.");
             }
             return exitCode;
         } finally {
@@ -228,7 +229,8 @@ public final class VerifyCommand implements Callable<Integer> {
     /** Returns whether a selector matches only cases that never run on a cluster. A suite merely includes some. */
     private boolean namesSimulatedCase() {
         return selectors.stream()
-                .anyMatch(name -> TestCaseCatalogue.find(List.of(name)).stream().noneMatch(TestCaseDefinition::isRunnable));
+                .anyMatch(name ->
+                        TestCaseCatalogue.find(List.of(name)).stream().noneMatch(TestCaseDefinition::isRunnable));
     }
 
     /** Locks the cluster and creates the runner for the test cases, converting a failure into an error for the user. */

@@ -73,7 +73,8 @@ final class NemesisTest extends FakeNodeTestBase {
     void scheduleWithoutADurationContainsEveryType() {
         node.enableSharding();
 
-        assertThat(kv.run("nemesis", "run", "--faults=all", "--every=20s", "--plan")).isZero();
+        assertThat(kv.run("nemesis", "run", "--faults=all", "--every=20s", "--plan"))
+                .isZero();
 
         assertThat(Stream.of(FaultType.values()))
                 .map(type -> type == FaultType.ONE_WAY ? "cut" : type.optionName())
@@ -94,7 +95,10 @@ final class NemesisTest extends FakeNodeTestBase {
         NemesisSchedule.ScheduledFault fault =
                 new NemesisSchedule.ScheduledFault(FaultType.MOVE, 0, "move 0 g1 --no-wait", 0, null);
 
-        withNemesis(new NemesisSchedule(List.of(fault), 0, List.of()), commands::add, nemesis -> await().until(() -> !commands.isEmpty()));
+        withNemesis(
+                new NemesisSchedule(List.of(fault), 0, List.of()),
+                commands::add,
+                nemesis -> await().until(() -> !commands.isEmpty()));
 
         assertThat(commands.getFirst()).startsWith("move 0 g2 --no-wait");
     }

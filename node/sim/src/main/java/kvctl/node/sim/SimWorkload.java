@@ -340,7 +340,11 @@ public final class SimWorkload {
             history = scans.mergeReadsIntoHistory(history);
         }
         Verdict verdict = Linearizability.check(history, MAX_SEARCH_STEPS);
-        RuleViolationException.throwUnless(verdict.kind() == Verdict.Kind.OK || history.operations().isEmpty(), ClusterRule.LINEARIZABLE, "%s", verdict);
+        RuleViolationException.throwUnless(
+                verdict.kind() == Verdict.Kind.OK || history.operations().isEmpty(),
+                ClusterRule.LINEARIZABLE,
+                "%s",
+                verdict);
         Map<String, List<Operation>> appends = new TreeMap<>();
         for (Operation operation : history.operations()) {
             if (operation.kind() == Operation.Kind.APPEND

@@ -59,7 +59,11 @@ final class TxnResultChecker {
         checker.checkMutualExclusion();
         TxnCheck.Finding found = TxnCheck.check(history, Budget.USUAL, MinimumLoad.ANY);
         RuleViolationException.throwUnless(
-                found.verdict().kind() == Verdict.Kind.OK || history.operations().isEmpty(), ClusterRule.ALL_OR_NOTHING, "%s", found);
+                found.verdict().kind() == Verdict.Kind.OK
+                        || history.operations().isEmpty(),
+                ClusterRule.ALL_OR_NOTHING,
+                "%s",
+                found);
         for (WatchRecorder watcher : watchers) {
             history.operations().forEach(op -> checker.checkWatchEventsDelivered(watcher, op));
             watcher.fullyWatchedVersionRanges().forEach(range -> checker.checkWatchEventsInRange(watcher, range));
