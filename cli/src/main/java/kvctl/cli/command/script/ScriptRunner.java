@@ -288,7 +288,10 @@ public final class ScriptRunner {
 
     private int runCommand(ScriptPosition position) {
         String text = position.text();
-        Tokenizer.TokenizedLine line = position.parsed();
+        // A backslash at the end of the input continues the command on an empty line.
+        Tokenizer.TokenizedLine line = position.parsed().state() == Tokenizer.LineState.CONTINUED
+                ? Tokenizer.tokenize(text + "\n")
+                : position.parsed();
         shell.session().setScriptPosition(position);
         shell.session().resetSettings();
         shell.console().markCommandBoundary();

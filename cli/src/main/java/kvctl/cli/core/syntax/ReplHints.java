@@ -44,9 +44,11 @@ public final class ReplHints {
 
     private static String rewrite(MatchResult match) {
         String command = match.group(2);
-        // Only a system shell can redirect the output.
-        boolean isRedirected = Tokenizer.tokenize(command).tokens().stream()
-                .anyMatch(token -> token.quote() == 0 && token.text().equals(">"));
+        // Only a system shell can redirect or pipe the output.
+        Tokenizer.TokenizedLine line = Tokenizer.tokenize(command);
+        boolean isRedirected = line.state() == Tokenizer.LineState.INVALID
+                && line.tokens().stream()
+                        .anyMatch(token -> token.quote() == 0 && token.text().matches("[|<>]"));
         // "node run" starts a server, usually on another machine, and "lock" is not available in the REPL.
         if (!CommandTable.isTopLevelCommand(match.group(3))
                 || command.startsWith("node run")

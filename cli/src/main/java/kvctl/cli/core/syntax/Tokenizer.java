@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * Splits command lines into tokens. The same grammar applies in the REPL, to {@code -e}, in scripts and on standard
  * input.
  *
- * <p>Tokens are separated by whitespace. An unquoted token is literal: backslashes, {@code !}, {@code |}, {@code $} and
- * quotes inside it have no special meaning. A token that starts with {@code '} extends to the next {@code '} and is
+ * <p>Tokens are separated by whitespace. An unquoted token is literal: backslashes, {@code !}, {@code $} and
+ * quotes inside it have no special meaning, but {@link ShellOperators} need quotes. A token that starts with {@code '} extends to the next {@code '} and is
  * also literal. A token that starts with {@code "} supports the escapes {@code \n \t \r \0 \\ \" \xHH} (one byte) and
  * backslash-u with four hex digits. Both kinds of quotes may also follow {@code --option=}, and may be concatenated as
  * in a POSIX shell: {@code 'it'\''s'} is {@code it's}. A {@code #} at the start of a token begins a comment. A trailing
@@ -115,6 +115,7 @@ public final class Tokenizer {
     public static TokenizedLine tokenize(String source) {
         Tokenizer tokenizer = new Tokenizer(source);
         tokenizer.readAllTokens();
+        tokenizer.rejectShellOperators();
         return new TokenizedLine(
                 tokenizer.state,
                 List.copyOf(tokenizer.tokens),
@@ -148,6 +149,13 @@ public final class Tokenizer {
                 return;
             }
             readToken();
+        }
+    }
+
+    private void rejectShellOperators() {
+        ShellOperators.Misuse misuse = state == LineState.COMPLETE ? ShellOperators.findMisuse(source, tokens) : null;
+        if (misuse != null) {
+            setError(misuse.message(), misuse.offset());
         }
     }
 
@@ -429,7 +437,7 @@ public final class Tokenizer {
     /** Returns whether the text is tokenized as a single, unchanged token without being quoted. */
     static boolean isValidUnquoted(String text) {
         List<Token> tokens = tokenize(text).tokens();
-        return tokens.size() == 1 && tokens.get(0).text().equals(text);
+        return tokens.size() == 1 && tokens.get(0).text().equals(text) && !ShellOperators.needsQuotes(text);
     }
 
     /**

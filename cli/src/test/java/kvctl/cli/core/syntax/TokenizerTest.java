@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 final class TokenizerTest {
     @Test
     void unquotedTokensAreLiteral() {
-        assertThat(tokenize("put k C:\\dir\\file!!$HOME|x")).containsExactly("put", "k", "C:\\dir\\file!!$HOME|x");
+        assertThat(tokenize("put k C:\\dir\\file!!$HOME*")).containsExactly("put", "k", "C:\\dir\\file!!$HOME*");
         assertThat(tokenize("put k it's")).containsExactly("put", "k", "it's");
         assertThat(tokenize("put k a\"b\"")).containsExactly("put", "k", "a\"b\"");
     }
@@ -70,7 +70,7 @@ final class TokenizerTest {
         Tokenizer.TokenizedLine line = Tokenizer.tokenize("scan a \\| grep 'x' | wc -l");
         assertThat(line.args()).containsExactly("scan", "a");
         assertThat(line.pipe()).isEqualTo("grep 'x' | wc -l");
-        assertThat(tokenize("put k a|b")).containsExactly("put", "k", "a|b");
+        assertThat(tokenize("put k 'a|b'")).containsExactly("put", "k", "a|b");
         assertThat(tokenize("put k '\\|'")).containsExactly("put", "k", "\\|");
         assertThat(Tokenizer.tokenize("scan \\|").error()).contains("missing");
     }
@@ -91,7 +91,7 @@ final class TokenizerTest {
             int count = random.nextInt(1, 5);
             for (int i = 0; i < count; i++) {
                 byte[] bytes = new byte[random.nextInt(0, 8)];
-                String alphabet = "ab '\"\\#|\n\tx-=$!{}é€😀\u0000\u00ff";
+                String alphabet = "ab '\"\\#|<>&;\n\tx-=$!{}é€😀\u0000\u00ff";
                 if (random.nextBoolean()) {
                     random.nextBytes(bytes);
                     args.add(Bytes.toText(bytes));
