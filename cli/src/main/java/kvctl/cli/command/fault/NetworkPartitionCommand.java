@@ -7,7 +7,6 @@ import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.FaultSpec;
 import kvctl.protocol.Fault;
 import kvctl.text.UserException;
@@ -53,9 +52,6 @@ public final class NetworkPartitionCommand implements Callable<Integer> {
     @Mixin
     private final FaultOptions options = new FaultOptions();
 
-    /** Whether arguments such as {@code n1,n2 n4,n5} have become one side, although they look like two. */
-    private boolean areListsMerged;
-
     public NetworkPartitionCommand(Shell shell) {
         this.shell = shell;
     }
@@ -63,15 +59,7 @@ public final class NetworkPartitionCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
-        areListsMerged = false;
-        int exitCode =
-                new FaultInjector(shell, resolver, options).inject(links -> createPartitionFault(links, resolver));
-        if (areListsMerged) {
-            shell.output()
-                    .printInfo("The lists form one side. For separate sides, undo this and run:\n  kvctl partition "
-                            + CliText.quoteForHint(String.join(" | ", args)));
-        }
-        return exitCode;
+        return new FaultInjector(shell, resolver, options).inject(links -> createPartitionFault(links, resolver));
     }
 
     private FaultSpec createPartitionFault(LinkSelector links, LiveClusterInfo resolver) {
@@ -96,10 +84,8 @@ public final class NetworkPartitionCommand implements Callable<Integer> {
         if (sides.size() == 1 && args.size() > 1 && links.includesAllNodes(sides.get(0))) {
             // A single side with all nodes is no partition, so the spaces in 'n1 n2,n3' must separate the sides.
             sides = args.stream().map(links::resolveNodes).toList();
-        } else if (sides.size() == 1
-                && args.size() > 1
-                && args.stream().anyMatch(arg -> arg.matches(".*[^,],[^,].*"))) {
-            areListsMerged = true;
+        } else if (sides.size() == 1) {
+            PartitionSides.requireOneList(args);
         }
         String sidesText = sides.stream().map(side -> String.join(",", side)).collect(Collectors.joining(" | "));
         String command = "partition '" + sidesText + "'" + (oneWay ? " --one-way" : "");

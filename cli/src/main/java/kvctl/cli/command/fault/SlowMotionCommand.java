@@ -8,6 +8,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cluster.RunningFaults;
 import kvctl.cluster.SlowMotion;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -44,7 +45,15 @@ public final class SlowMotionCommand implements Callable<Integer> {
             return new DelayMessagesCommand(shell).delay(List.of(factorArg, "200ms"));
         }
         int factor = SlowMotion.factor(factorArg);
-        SlowMotion.set(new LiveClusterInfo(shell).faultController(), factor);
+        RunningFaults faults = new LiveClusterInfo(shell).faultController();
+        if (factor > 1) {
+            SlowMotion.set(faults, factor);
+        } else {
+            List<String> stillSlow = List.copyOf(faults.heal(List.of(SlowMotion.ID)));
+            if (!stillSlow.isEmpty()) {
+                throw ActiveFaults.nodesTimedOutError(stillSlow, "kvctl slow off");
+            }
+        }
         FaultReporter reporter = new FaultReporter(shell);
         if (!shell.output().isTableOutput()) {
             try (RowWriter rows = shell.output().openConfirmationRowWriter("slow", Column.ofInteger("times_slower"))) {

@@ -11,6 +11,7 @@ import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import kvctl.cli.command.fault.NodeFaults;
+import kvctl.cli.command.fault.PartitionSides;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
@@ -113,7 +114,11 @@ abstract class SimulatedCommandRunner {
             Tokenizer.TokenizedLine split =
                     Tokenizer.tokenize(isOtherClient ? line.substring(OTHER_CLIENT_PREFIX.length()) : line);
             List<String> tokens = Arrays.asList(split.args());
+            if (split.error() != null) {
+                throw usageError(split.error());
+            }
             if (split.state() != Tokenizer.LineState.COMPLETE
+                    || split.pipe() != null
                     || tokens.isEmpty()
                     || !supportedCommands.contains(tokens.get(0))) {
                 throw usageError("The simulation does not support that command. It supports "
@@ -184,6 +189,8 @@ abstract class SimulatedCommandRunner {
                 parseSides(Arrays.asList(String.join(",", operands).split("[ ,]*\\|[ ,]*")));
         if (sides.size() == 1 && sides.get(0).containsAll(cluster.nodeIds())) {
             sides = parseSides(operands);
+        } else if (sides.size() == 1) {
+            PartitionSides.requireOneList(operands);
         }
         List<Fault> rules = new ArrayList<>();
         for (List<Integer> side : sides) {

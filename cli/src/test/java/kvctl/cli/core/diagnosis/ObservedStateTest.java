@@ -125,10 +125,25 @@ class ObservedStateTest {
     }
 
     @Test
-    void partitionOfTwoListsSaysHowToSeparateThem() {
+    void partitionRefusesToMergeTwoLists() {
         assertThat(output("partition n1,n2 n4,n5")).contains("kvctl -c 127.0.0.1:7101 partition 'n1,n2 | n4,n5'");
-        assertThat(kvctl.diagnose().sides()).containsExactly(List.of(1, 2, 4, 5), List.of(3));
-        assertThat(output("partition n1 n2")).doesNotContain("one side");
+        for (String lists : List.of("n1,n2 n3", "n1 n2,n3", "'n1,n2 n3'", "n1, n2 n3")) {
+            kvctl.run("partition " + lists).assertExitCode(2);
+        }
+        assertThat(kvctl.run("faults --as-script").out()).isEmpty();
+
+        for (String side : List.of("n1 n2 n3", "n1,n2, n3", "'n1, n2, n3'")) {
+            kvctl.run("partition " + side).assertSuccess();
+            assertThat(kvctl.run("faults --as-script").out()).startsWith("partition 'n1,n2,n3'");
+            kvctl.run("heal").assertSuccess();
+        }
+    }
+
+    @Test
+    void slowOffFailsWhileAPausedNodeIsStillSlow() {
+        prepare("slow 2", "pause n3");
+
+        assertThat(kvctl.run("slow off").assertExitCode(4).err()).contains("n3 does not respond");
     }
 
     @Test

@@ -197,6 +197,19 @@ final class ReplayableSimulationTest {
         assertThat(simulation.cluster().faults()).isEmpty();
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = ';', textBlock = """
+            partition n1,n2 n3; one side or several
+            put a 1 | cat;      unquoted |
+            """)
+    void ambiguousCommandIsRefused(String line, String message) {
+        ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(1, List.of());
+        List<String> errors = new ArrayList<>();
+        simulation.submitCommand(line, 2_000, result -> errors.add(String.valueOf(result.error())));
+        assertThat(errors).singleElement().asString().contains(message);
+        assertThat(simulation.cluster().faults()).isEmpty();
+    }
+
     @Test
     void droppedMessageNeverArrivesEvenAfterRewind() {
         ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(1, List.of());
