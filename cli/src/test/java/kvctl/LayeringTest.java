@@ -484,7 +484,7 @@ final class LayeringTest {
             // Watches
             "GroupWatchStream ShardFeed WatchCursor WatchMultiplexer WatchPoller WatchPosition WatchSubscription",
             // API
-            "AdminClient CursorReadFuture KeyValueOperations KvClient KvLock LegacyAdminMethods LockAcquisition"
+            "AbandonedWrites AdminClient CursorReadFuture KeyValueOperations KvClient KvLock LegacyAdminMethods LockAcquisition"
                     + " Machines Programs Replicas Scan ScanMerger Watch Ways package-info");
 
     @ArchTest

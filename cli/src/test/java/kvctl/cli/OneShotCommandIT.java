@@ -153,7 +153,8 @@ final class OneShotCommandIT {
                     .isZero();
             assertThat(awaitExit(process)).isEqualTo(signal.equals("INT") ? 130 : 143);
             assertThat(readOutput("err"))
-                    .contains("put 'a' was interrupted: outcome unknown, it may still be applied.");
+                    .contains("put 'a' was interrupted: outcome unknown, it may still be applied.")
+                    .containsPattern("--request-id \\p{XDigit}+-");
         }
     }
 

@@ -8,6 +8,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import kvctl.cli.core.syntax.InterruptPolicy;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The cancellation of a {@link Shell}'s running command, and the waits that it ends. Any thread may call {@link #cancel},
- * {@link #interruptPolicy} and {@link #inFlightWrite}. Only the command's thread calls the other methods.
+ * {@link #interruptPolicy}, {@link #inFlightWrite} and {@link #interruptHint}. Only the command's thread calls the other methods.
  */
 public final class Cancellation {
     private final Time clock;
@@ -25,6 +26,7 @@ public final class Cancellation {
     private volatile boolean cancelled;
     private volatile InterruptPolicy interruptPolicy = InterruptPolicy.QUICK;
     private volatile @Nullable String inFlightWrite;
+    private volatile @Nullable Supplier<String> inFlightWriteHint;
 
     Cancellation(Time clock, boolean receivesSignals) {
         this.clock = clock;
@@ -226,6 +228,18 @@ public final class Cancellation {
     }
 
     public void setInFlightWrite(@Nullable String description) {
+        setInFlightWrite(description, null);
+    }
+
+    void setInFlightWrite(@Nullable String description, @Nullable Supplier<String> hint) {
+        inFlightWriteHint = hint;
         inFlightWrite = description;
+    }
+
+    /** Returns the hint that a terminating process prints in place of a command that has not finished. */
+    @Nullable
+    String interruptHint() {
+        Supplier<String> hint = inFlightWriteHint;
+        return hint == null ? interruptPolicy.hint() : hint.get();
     }
 }

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.function.Predicate;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvException;
+import kvctl.client.RequestId;
 import kvctl.protocol.ErrorHint;
 import org.jspecify.annotations.Nullable;
 
@@ -46,10 +47,13 @@ public record ClientHints(Predicate<String> hasOption, String repeat) {
 
     private String formatRetry(KvException error) {
         return error.requestId()
-                .map(id -> hasOption.test("--request-id")
-                        ? repeat + " with --request-id " + id + " (it takes effect at most once), or check: "
-                        : "check: ")
+                .map(id -> hasOption.test("--request-id") ? formatRetry(repeat, id) : "check: ")
                 .orElse("");
+    }
+
+    /** Returns the advice to repeat a write, to which the caller appends the command that checks its outcome. */
+    static String formatRetry(String repeat, RequestId id) {
+        return repeat + " with --request-id " + id + " (it takes effect at most once), or check: ";
     }
 
     /** Returns the command that reads a key, or has a placeholder if the client has truncated or escaped the key. */

@@ -13,6 +13,7 @@ import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.shell.FailureExplanation.FailedRequest;
 import kvctl.cli.core.shell.FailureExplanation.Kind;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.client.AbandonedWrites;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.KvLock;
@@ -25,6 +26,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.KeyEvent;
+import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -198,6 +200,9 @@ public final class ClusterConnection implements AutoCloseable {
             return client().txnAsync(write.toTransaction(), write.id());
         }
         KvClient writer = write.ack() == null ? client() : client().with(write.ack());
+        if (write.op() == Op.DELETE) {
+            return writer.deleteAsync(write.key(), write.id());
+        }
         return writer.writeAsync(write.op(), write.key(), write.version(), write.value(), write.id());
     }
 
@@ -356,18 +361,37 @@ public final class ClusterConnection implements AutoCloseable {
 
     /**
      * Waits for the response to a write. If the user cancels the wait, the error explains that the write may still be
-     * applied.
+     * applied, and gives its request id.
+     *
+     * @param future the future that the client returned; a derived one has no request id
+     * @param repeat the words that tell the user to repeat the write
      */
-    public Result awaitWrite(String verb, byte[] key, CompletableFuture<Result> future) {
+    public Result awaitWrite(String verb, byte[] key, CompletableFuture<Result> future, String repeat) {
         String description = verb + " " + KeyTextCodec.formatForMessage(key);
-        shell.cancellation().setInFlightWrite(description);
+        FailedRequest request = new FailedRequest(Kind.WRITE, key, 0);
+        shell.cancellation().setInFlightWrite(description, () -> pinRequestIdAndFormatHint(key, future, repeat));
         try {
-            return awaitResult(new FailedRequest(Kind.WRITE, key, 0), future);
+            return awaitResult(request, future);
         } catch (CancelledException e) {
-            throw cancelledWriteError(description, CliText.commandForHint("get", Bytes.toText(key), ""), e);
+            String hint = pinRequestIdAndFormatHint(key, future, repeat);
+            if (future.isDone()) { // The outcome is known after all.
+                return shell.cancellation().callIgnoringCancellation(() -> awaitResult(request, future));
+            }
+            throw cancelledWriteError(description, hint, e);
         } finally {
             shell.cancellation().setInFlightWrite(null);
         }
+    }
+
+    private Result awaitWrite(String verb, byte[] key, CompletableFuture<Result> future) {
+        return awaitWrite(verb, key, future, "repeat");
+    }
+
+    private String pinRequestIdAndFormatHint(byte[] key, CompletableFuture<Result> future, String repeat) {
+        RequestId id = ProgramHostDir.existsIn(target.dir()) ? null : AbandonedWrites.pinRequestId(future);
+        // A write that has finished may have released its id (HAZARDS E1).
+        String retry = id == null || future.isDone() ? "" : ClientHints.formatRetry(repeat, id);
+        return retry + CliText.commandForHint("get", Bytes.toText(key), "");
     }
 
     <T> T runTrackingInFlightWrite(String description, String hint, Supplier<T> operation) {

@@ -299,7 +299,7 @@ public final class SignalDispatcher implements SignalHandler {
             join(start(Event.ABORT), SHORT_WAIT_MS);
             TemporaryFiles.deleteAll();
             String write = shell.cancellation().inFlightWrite();
-            String hint = shell.cancellation().interruptPolicy().hint();
+            String hint = shell.cancellation().interruptHint();
             String message = write == null
                     ? "Cancelled."
                     : write + " was interrupted: outcome unknown, it may still be applied.";

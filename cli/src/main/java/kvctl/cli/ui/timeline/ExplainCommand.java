@@ -5,7 +5,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.options.ValueArgument;
 import kvctl.cli.core.output.Column;
@@ -128,16 +127,15 @@ public final class ExplainCommand {
         int followers = countNodesSupportingTracing(map, group) - 1;
 
         long traceId = ThreadLocalRandom.current().nextLong() | 1;
-        AtomicLong endNs = new AtomicLong();
         ClusterConnection connection = shell.keyValueConnection();
         warmUp(connection, key);
         long startNs = System.nanoTime();
-        CompletableFuture<Result> response = connection.sendAndAwait(
-                client -> CompletableFuture.completedFuture(Ways.send(client, traceId, operation, key, value)
-                        .whenComplete((result, error) -> endNs.set(System.nanoTime()))));
+        CompletableFuture<Result> response =
+                connection.send(client -> Ways.send(client, traceId, operation, key, value));
+        CompletableFuture<Long> endNs = response.thenApply(done -> System.nanoTime());
         Result result;
         try {
-            result = value == null ? connection.await(response) : connection.awaitWrite(operation, key, response);
+            result = value == null ? connection.await(response) : connection.awaitWrite(operation, key, response, "repeat by '" + operation + "'");
         } catch (KvException e) {
             throw buildFailureException(e, traceId, map, group);
         }
@@ -147,7 +145,7 @@ public final class ExplainCommand {
                 map,
                 result,
                 trace,
-                TraceRenderer.toSpans(trace, result.nodeId(), (endNs.get() - startNs) / 1_000));
+                TraceRenderer.toSpans(trace, result.nodeId(), (endNs.join() - startNs) / 1_000));
         if (value == null && !result.done()) {
             throw connection.missingKeys().keyNotFoundError(key, result);
         }
