@@ -25,8 +25,8 @@ import picocli.CommandLine.Parameters;
         name = "delete",
         header = "Delete one key, several keys, or all keys with a prefix.",
         description = "%nA key that does not exist is not an error, unless --must-exist is given. Patterns such"
-                + " as * are not supported; use --prefix. On a terminal, --prefix shows how many keys it"
-                + " would delete and asks for confirmation; in a script or pipe it deletes without asking.",
+                + " as * are not supported; use --prefix. If standard input is a terminal, --prefix shows how"
+                + " many keys it would delete and asks for confirmation; otherwise it deletes without asking.",
         footer = {
             "  Delete a key:",
             "    kvctl delete city",

@@ -102,7 +102,7 @@ final class MultiKeyDelete {
         }
         connection.missingKeys().printHintIfScanEmpty(page.size(), args.get(0));
         long count = KeyProgress.UNKNOWN_TOTAL;
-        if (!page.isEmpty() && !skipConfirmation && shell.console().isInteractive()) {
+        if (!page.isEmpty() && !skipConfirmation && ConfirmPrompt.isUserPresent(shell)) {
             count = page.size() + connection.await(scan.count());
             if (!ConfirmPrompt.confirm(shell, "Delete " + formatKeyCount(count) + prefixClause + "?")) {
                 throw new UserException(

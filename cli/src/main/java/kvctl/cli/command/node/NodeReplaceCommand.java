@@ -57,7 +57,7 @@ public final class NodeReplaceCommand implements Callable<Integer> {
         LocalMembershipManager cluster = new LocalMembershipManager(shell);
         ShardMap.Node node = NodeSelector.requireNode(shell.connection().fetchShardMap(), name);
         boolean needsConfirmation = !yes
-                && shell.console().isInteractive()
+                && ConfirmPrompt.isUserPresent(shell)
                 && !NodeFiles.hasLostData(cluster.dir().dataDir(name));
         if (needsConfirmation && !ConfirmPrompt.confirm(shell, "Delete all data on " + name + "?")) {
             throw new UserException(

@@ -21,14 +21,25 @@ public final class ConfirmPrompt {
     private ConfirmPrompt() {}
 
     /**
-     * Asks the question and returns whether the user typed {@code yes}. Returns false immediately if the console is not
-     * interactive.
+     * Returns whether a person may have typed the command, wherever its output goes. A command that does not ask a
+     * program for confirmation must still call {@link #confirm} in this case.
+     */
+    public static boolean isUserPresent(Shell shell) {
+        return shell.console().isStdinTty();
+    }
+
+    /**
+     * Asks the question and returns whether the user typed {@code yes}. Returns false immediately if the user could not
+     * see or answer the question.
      *
      * @throws UserException if the user interrupts the question
      */
     public static boolean confirm(Shell shell, String question) {
         Console console = shell.console();
-        if (!console.isInteractive()) {
+        if (!isUserPresent(shell)) {
+            return false;
+        } else if (!console.isStderrTty() && console.terminal() == null) {
+            shell.output().printInfo("Cannot ask for confirmation, because standard error is not a terminal.");
             return false;
         }
         try {
