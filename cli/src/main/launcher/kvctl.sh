@@ -69,14 +69,14 @@ if [ -d . ] && ! [ . -ef "${PWD:-}" ]; then
   esac
 fi
 
-# The JVM encodes file names in the locale's charset, which is ASCII if no locale is set, as under cron. Switch to
-# C.UTF-8, but only if that locale is installed, because child processes would warn otherwise. macOS does not need it.
+# The JVM encodes file names in the locale's charset, which is ASCII if no locale is set, as under cron, or if any
+# locale variable names one that is not installed, as after ssh. Switch to C.UTF-8, but only if that locale is
+# installed, because child processes would warn otherwise. macOS does not need it.
 case ${LC_ALL:-${LC_CTYPE:-${LANG:-C}}} in
-  C | POSIX)
+  C | POSIX | *[Uu][Tt][Ff]*8*)
     if [ -d /usr/lib/locale/C.utf8 ] || [ -d /usr/lib/locale/C.UTF-8 ]; then
-      if [ -n "${LC_ALL:-}" ]; then _kv_name=LC_ALL; else _kv_name=LC_CTYPE; fi
-      save_variable $_kv_name
-      export "$_kv_name=C.UTF-8"
+      save_variable LC_ALL
+      export LC_ALL=C.UTF-8
     fi
     ;;
 esac

@@ -37,7 +37,11 @@ public final class TerminalSettings implements AutoCloseable {
                 .system(true)
                 .nativeSignals(false) // Otherwise JLine resets SIGINT, which would then skip all cleanup.
                 .type(OperatingSystem.IS_WINDOWS ? null : resolveTerminalType(System.getenv("TERM")))
+                // For each stream, JLine would prefer the encoding of the locale to the one set by encoding().
                 .encoding(StandardCharsets.UTF_8)
+                .stdinEncoding(StandardCharsets.UTF_8)
+                .stdoutEncoding(StandardCharsets.UTF_8)
+                .stderrEncoding(StandardCharsets.UTF_8)
                 .jni(configureNativeLibraryDir(home)) // Without JNI, JLine runs stty, which is slower.
                 .ffm(false)
                 .jansi(false)
