@@ -38,6 +38,7 @@ public final class CommandDispatcher implements CommandRunner {
 
     private final Shell shell;
     private final CommandFactory factory;
+    private final SessionCommands sessionCommands;
     private final Map<String, CommandLine> cachedTrees = new HashMap<>();
 
     private @Nullable HelpSearch helpSearch;
@@ -50,6 +51,7 @@ public final class CommandDispatcher implements CommandRunner {
     public CommandDispatcher(Shell shell) {
         this.shell = shell;
         this.factory = new CommandFactory(shell, this);
+        this.sessionCommands = new SessionCommands(shell);
     }
 
     @Override
@@ -111,6 +113,7 @@ public final class CommandDispatcher implements CommandRunner {
      * ordinary text.
      */
     int runFromSystemShell(String... args) {
+        sessionCommands.markStartedBySystemShell();
         for (String arg : args) {
             String problem = arg.equals("--") ? "" : Tokenizer.typographicDashError(arg);
             if ("".equals(problem)) {
@@ -153,7 +156,11 @@ public final class CommandDispatcher implements CommandRunner {
     public OptionalInt tryRunSimpleWrite(String... args) {
         try {
             WriteRequest write = WriteRequest.tryParseSimpleWrite(shell, args);
-            return write == null ? OptionalInt.empty() : OptionalInt.of(write.executeAndPrint(shell));
+            if (write == null) {
+                return OptionalInt.empty();
+            }
+            sessionCommands.recordStart(CommandTable.lookup(args[0]));
+            return OptionalInt.of(write.executeAndPrint(shell));
         } catch (RuntimeException e) {
             return OptionalInt.of(shell.errorReporter().report(e));
         }
@@ -234,6 +241,11 @@ public final class CommandDispatcher implements CommandRunner {
     @Override
     public void runRepl() {
         Repl.run(shell, this);
+    }
+
+    @Override
+    public int stopBackgroundWork() {
+        return sessionCommands.stopBackgroundWork(this);
     }
 
     @Override
@@ -372,7 +384,7 @@ public final class CommandDispatcher implements CommandRunner {
                 .setUnmatchedOptionsArePositionalParams(false)
                 .setParameterExceptionHandler(errors)
                 .setExecutionExceptionHandler(errors)
-                .setExecutionStrategy(new ExecutionStrategy(shell));
+                .setExecutionStrategy(new ExecutionStrategy(shell, sessionCommands));
         // Allow an option's value to be a command name, as in "-e status".
         root.getCommandSpec().parser().allowSubcommandsAsOptionParameters(true);
         return root;
@@ -393,7 +405,7 @@ public final class CommandDispatcher implements CommandRunner {
      * The picocli execution strategy: applies the global options, handles {@code --help}, validates the command line
      * and runs the command.
      */
-    private record ExecutionStrategy(Shell shell) implements CommandLine.IExecutionStrategy {
+    private record ExecutionStrategy(Shell shell, SessionCommands sessionCommands) implements CommandLine.IExecutionStrategy {
         @Override
         public int execute(CommandLine.ParseResult result) {
             CommandSpec root = result.commandSpec().root();
@@ -419,7 +431,7 @@ public final class CommandDispatcher implements CommandRunner {
             }
             String[] names = last.commandSpec().qualifiedName().split(" ");
             CommandInfo row = CommandTable.lookup(Arrays.copyOfRange(names, 1, names.length));
-            checkFormatAndStoreSupported(last.commandSpec(), row);
+            checkRequirements(last.commandSpec(), row);
             if (row != null
                     && row.effect().needsTimeToSettle()
                     && shell.console().ownsProcessStreams()) {
@@ -434,8 +446,19 @@ public final class CommandDispatcher implements CommandRunner {
                 shell.session()
                         .setWaitDeadlineMs(shell.clock().nowNs() / 1_000_000 + last.matchedOptionValue(MAX_WAIT, 0L));
             }
-            return shell.console()
-                    .runWithResultsOutside(fileArgumentsOf(last), () -> new CommandLine.RunLast().execute(result));
+            return shell.console().runWithResultsOutside(fileArgumentsOf(last), () -> runCommand(result, row));
+        }
+
+        private int runCommand(CommandLine.ParseResult result, @Nullable CommandInfo row) {
+            if (row == null) {
+                return new CommandLine.RunLast().execute(result);
+            }
+            sessionCommands.recordStart(row);
+            int code = new CommandLine.RunLast().execute(result);
+            if (code == 0) {
+                sessionCommands.recordSuccess(row);
+            }
+            return code;
         }
 
         private static List<String> fileArgumentsOf(CommandLine.ParseResult command) {
@@ -452,8 +475,11 @@ public final class CommandDispatcher implements CommandRunner {
             return result.hasSubcommand() ? lastCommandOf(result.subcommand()) : result;
         }
 
-        private void checkFormatAndStoreSupported(CommandSpec command, @Nullable CommandInfo row) {
+        private void checkRequirements(CommandSpec command, @Nullable CommandInfo row) {
             try {
+                if (row != null) {
+                    sessionCommands.requireSessionIfNeeded(row);
+                }
                 if (row != null && row.rejectsRawFormat()) {
                     shell.output().rejectRawFormat(row.fullName());
                 }

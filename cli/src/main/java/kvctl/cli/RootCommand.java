@@ -206,8 +206,10 @@ final class RootCommand implements Callable<Integer> {
         if (!script && shell.console().isStdinTty() && shell.console().isStdoutTty()) {
             return Repl.run(shell, commands);
         }
-        return new ScriptRunner(shell, commands, new ScriptRunner.RunOptions(keepGoing, echo, dryRun))
+        int code = new ScriptRunner(shell, commands, new ScriptRunner.RunOptions(keepGoing, echo, dryRun))
                 .runAll(lines == null ? List.of() : lines, files == null ? List.of() : files);
+        int stopCode = commands.stopBackgroundWork();
+        return code == 0 ? stopCode : code;
     }
 
     /** Validates the value of {@code --color}, which must be {@code auto}, {@code always} or {@code never}. */

@@ -291,10 +291,10 @@ final class CommandContractTest extends FakeNodeTestBase {
 
     @Test
     void clientAtCommandAcceptsNodeNameOrRole() {
-        assertOutput(0, "", "client", "at", "solo");
-        assertOutput(0, "", "client", "at", "leader-of:any key");
-        assertError(2, "There is no node 'n9'.", "client", "at", "n9");
-        assertError(2, "There is no group 'g9'.", "client", "at", "leader:g9");
+        assertOutput(0, "", "-e", "client at solo");
+        assertOutput(0, "", "-e", "client at 'leader-of:any key'");
+        assertError(2, "-e:1:1: There is no node 'n9'.", "-e", "client at n9");
+        assertError(2, "-e:1:1: There is no group 'g9'.", "-e", "client at leader:g9");
     }
 
     @Test

@@ -88,7 +88,7 @@ final class BlockedCommandsIT {
                     .as(running::readStderr)
                     .isTrue();
             assertThat(running.awaitExit().code()).as(running::readStderr).isNotEqualTo(ExitCode.INTERNAL.code());
-            if (!line.matches("check status|(check|nemesis) stop")) { // These have no workload to act on.
+            if (!line.matches("(check|nemesis) (start|status|stop).*")) { // These need further lines in the script.
                 assertThat(running.process().exitValue())
                         .as(running::readStderr)
                         .isNotEqualTo(ExitCode.USAGE.code());

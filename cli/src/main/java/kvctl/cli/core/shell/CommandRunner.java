@@ -45,6 +45,12 @@ public interface CommandRunner {
     /** Runs the REPL on the process's terminal until the user exits or a signal stops it. */
     void runRepl();
 
+    /**
+     * Stops the nemesis and the check that a REPL session or script has left running, so that no fault remains and the
+     * verdict is reported. Returns the exit code of the first failure, or 0.
+     */
+    int stopBackgroundWork();
+
     /** Returns the picocli tree of all commands and their options, for inspection. */
     CommandLine commandTree();
 
