@@ -405,7 +405,8 @@ public final class CommandDispatcher implements CommandRunner {
      * The picocli execution strategy: applies the global options, handles {@code --help}, validates the command line
      * and runs the command.
      */
-    private record ExecutionStrategy(Shell shell, SessionCommands sessionCommands) implements CommandLine.IExecutionStrategy {
+    private record ExecutionStrategy(Shell shell, SessionCommands sessionCommands)
+            implements CommandLine.IExecutionStrategy {
         @Override
         public int execute(CommandLine.ParseResult result) {
             CommandSpec root = result.commandSpec().root();

@@ -85,7 +85,8 @@ final class SessionCommands {
                 new BackgroundWork(CommandInfo.NEMESIS_START, CommandInfo.NEMESIS_STOP),
                 new BackgroundWork(CommandInfo.CHECK_START, CommandInfo.CHECK_STOP))) {
             if (started.contains(work.start())) {
-                shell.output().printInfo("The session ends: running '" + work.stop().fullName() + "'.");
+                shell.output()
+                        .printInfo("The session ends: running '" + work.stop().fullName() + "'.");
                 int stopCode = commands.run(work.stop().fullName().split(" ", -1));
                 code = code == 0 ? stopCode : code;
             }

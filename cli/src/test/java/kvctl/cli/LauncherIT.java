@@ -122,7 +122,8 @@ final class LauncherIT {
     void nonAsciiFileNamesWorkWithoutLocale() throws Exception {
         Path directory = Files.createDirectories(home.resolve("M\u00fcller"));
         Files.writeString(directory.resolve("gr\u00fc\u00df.kv"), "echo gr\u00fcn\n");
-        for (String locale : List.of("A=", "LANG=C", "LC_CTYPE=POSIX", "LC_ALL=C", "LANG=xx_XX.UTF-8", "LANG=C.UTF-8 LC_TIME=xx_XX")) {
+        for (String locale : List.of(
+                "A=", "LANG=C", "LC_CTYPE=POSIX", "LC_ALL=C", "LANG=xx_XX.UTF-8", "LANG=C.UTF-8 LC_TIME=xx_XX")) {
             String command =
                     "cd M*; exec env -i HOME=\"$PWD\" KVCTL_HOME=\"$PWD\"/h PATH=/usr/bin:/bin SHELL=/bin/sh KVCTL_JAVA="
                             + JAVA + " XDG_CACHE_HOME=\"$XDG_CACHE_HOME\" " + locale + " " + QUOTED_COMMAND;

@@ -16,8 +16,24 @@ final class ShellOperatorsTest extends FakeNodeTestBase {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                " | cat", " |cat", "| cat", "|tee cat", " || cat", " \\|cat", " > cat", " >cat", " >> cat", " 2> cat",
-                " < cat", " <cat", " && get cat", "&&get cat", " & get cat", "; get cat", " ; get cat", ";get cat"
+                " | cat",
+                " |cat",
+                "| cat",
+                "|tee cat",
+                " || cat",
+                " \\|cat",
+                " > cat",
+                " >cat",
+                " >> cat",
+                " 2> cat",
+                " < cat",
+                " <cat",
+                " && get cat",
+                "&&get cat",
+                " & get cat",
+                "; get cat",
+                " ; get cat",
+                ";get cat"
             })
     void deleteWithAnOperatorDeletesNothing(String rest) {
         assertOutput(0, "", "-e", "put k 1", "-e", "put cat Tom");

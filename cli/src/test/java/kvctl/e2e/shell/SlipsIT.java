@@ -98,8 +98,8 @@ final class SlipsIT {
 
     @Test
     void scriptStopsItsNemesisAndLeavesNoFault() throws Exception {
-        CommandResult result = kvctl.run(
-                "-e", "nemesis start --faults delay --every 1s --for 1h --seed 1", "-e", "sleep 1500ms");
+        CommandResult result =
+                kvctl.run("-e", "nemesis start --faults delay --every 1s --for 1h --seed 1", "-e", "sleep 1500ms");
 
         assertThat(result.assertSuccess().err()).contains("running 'nemesis stop'");
         assertThat(kvctl.run("faults", "--as-script").assertSuccess().out()).isEmpty();

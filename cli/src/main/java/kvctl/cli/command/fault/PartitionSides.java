@@ -17,7 +17,8 @@ public final class PartitionSides {
         List<String> lists = new ArrayList<>();
         for (String arg : args) {
             // The key of a selector such as leader-of:KEY may contain spaces.
-            for (String part : arg.contains("-of:") ? new String[] {arg} : arg.trim().split(" +", -1)) {
+            for (String part :
+                    arg.contains("-of:") ? new String[] {arg} : arg.trim().split(" +", -1)) {
                 int last = lists.size() - 1;
                 if (last >= 0 && (lists.get(last).endsWith(",") || part.startsWith(","))) {
                     lists.set(last, lists.get(last) + part);

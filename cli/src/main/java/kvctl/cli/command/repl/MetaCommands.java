@@ -6,11 +6,16 @@ import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.time.LocalTime;
 import java.time.temporal.ChronoUnit;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import kvctl.cli.core.options.ResultFiles;
 import kvctl.cli.core.options.TildeExpansion;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
@@ -50,9 +55,9 @@ public final class MetaCommands {
         HELP_TEXTS.put("\\timing", "[on|off]  Show latency, shard, node and log index of results.");
         HELP_TEXTS.put("\\format", "[FORMAT]  Choose the format of results, such as json.");
         HELP_TEXTS.put("\\x", "[on|off]  Show each cell of a table on its own line.");
-        HELP_TEXTS.put("\\o", "[FILE]  Write results to a file; without FILE to the terminal.");
+        HELP_TEXTS.put("\\o", "[FILE]  Write results to a new file, or to the terminal.");
         HELP_TEXTS.put("\\i", "FILE  Run the commands in a file.");
-        HELP_TEXTS.put("\\e", "Edit the last command in $EDITOR, then run it.");
+        HELP_TEXTS.put("\\e", "Edit the last command in $EDITOR; run it if you save.");
         HELP_TEXTS.put("\\!", "[COMMAND]  Run a shell command.");
         HELP_TEXTS.put("\\set", "[NAME [VALUE]]  Show the settings, or change one.");
     }
@@ -64,6 +69,9 @@ public final class MetaCommands {
     private final CommandRunner commands;
     private Console.@Nullable OutputDestination terminalTarget;
     private int exitCode;
+
+    /** The files that {@code \o} has written in this session, and may therefore replace. */
+    private final Set<Path> outputFiles = new HashSet<>();
 
     MetaCommands(Shell shell, Repl repl, CommandRunner commands) {
         this.shell = shell;
@@ -231,6 +239,12 @@ public final class MetaCommands {
 
     private void redirectOutput(@Nullable String fileArgument) {
         String file = fileArgument == null ? null : TildeExpansion.expandPath(shell, fileArgument);
+        Path path = file == null ? null : Path.of(file).toAbsolutePath().normalize();
+        // Results have no header by which the output of an earlier session could be recognized.
+        if (path != null && !outputFiles.contains(path) && !ResultFiles.isReplaceable(path, "\\z")) {
+            throw UserException.usage(
+                    file + " already exists, so it is kept.", "choose another name, or delete the file first");
+        }
         Console console = shell.console();
         if (terminalTarget != null) {
             OutputStream old = console.redirectOutput(terminalTarget).stream();
@@ -246,7 +260,8 @@ public final class MetaCommands {
             return;
         }
         try {
-            OutputStream fileStream = new BufferedOutputStream(Files.newOutputStream(Path.of(file)));
+            OutputStream fileStream = new BufferedOutputStream(Files.newOutputStream(path));
+            outputFiles.add(path);
             terminalTarget = console.redirectOutput(new Console.OutputDestination(fileStream, false));
             shell.output().printInfo("results go to " + file + "; \\o stops this");
         } catch (IOException e) {
@@ -332,7 +347,15 @@ public final class MetaCommands {
             Path file = Files.createTempFile("kvctl-", ".kv");
             try {
                 Files.write(file, Bytes.fromText(last + "\n"));
+                // An old timestamp reveals a save within the resolution of the file system's clock, even of unchanged
+                // text.
+                Files.setLastModifiedTime(file, FileTime.from(Instant.now().minusSeconds(60)));
+                FileTime unsavedTime = Files.getLastModifiedTime(file);
                 if (runShellCommand(editor + " " + Platform.CURRENT.quote(file.toString())) != 0) {
+                    return;
+                }
+                if (Files.getLastModifiedTime(file).equals(unsavedTime)) {
+                    shell.output().printInfo("The editor did not save the command, so nothing was run.");
                     return;
                 }
                 String edited = Bytes.toText(Files.readAllBytes(file)).strip();

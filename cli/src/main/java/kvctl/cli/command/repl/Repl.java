@@ -274,6 +274,11 @@ public final class Repl {
                     break;
                 }
             }
+            if (!stopRequested) {
+                shell.cancellation().clear();
+                commandRunning = true;
+                commands.stopBackgroundWork();
+            }
         } finally {
             terminal.handle(Terminal.Signal.INT, previousHandler);
             terminal.setAttributes(attributes);
@@ -333,6 +338,13 @@ public final class Repl {
             String text = reader.readLine(shownPrompt);
             if (isLineBuffered && TerminalLineLimit.hasTruncatedLine(text)) {
                 shell.errorReporter().report(TerminalLineLimit.truncationError());
+                return "";
+            }
+            if (text.indexOf('\ufffd') >= 0) { // JLine has replaced bytes that it could not decode.
+                shell.errorReporter()
+                        .report(UserException.usage(
+                                "The input is not valid UTF-8, so it was not run.",
+                                "set the terminal to UTF-8; in double quotes, \\xHH is a byte and \\ufffd is U+FFFD"));
                 return "";
             }
             return text;

@@ -111,13 +111,12 @@ final class ShellOperators {
     }
 
     private static String describe(char operator) {
-        String advice =
-                switch (operator) {
-                    case '|' -> "is not a pipe here: write COMMAND \\| SHELL-COMMAND";
-                    case '>' -> "does not redirect here: write COMMAND \\| cat > FILE, use \\o FILE in the REPL";
-                    case '<' -> "does not redirect here: use --from-file FILE for a value";
-                    default -> "does not end a command here: write one command per line";
-                };
+        String advice = switch (operator) {
+            case '|' -> "is not a pipe here: write COMMAND \\| SHELL-COMMAND";
+            case '>' -> "does not redirect here: write COMMAND \\| cat > FILE, use \\o FILE in the REPL";
+            case '<' -> "does not redirect here: use --from-file FILE for a value";
+            default -> "does not end a command here: write one command per line";
+        };
         return "an unquoted " + operator + " " + advice + ", or quote the argument";
     }
 }

@@ -135,7 +135,9 @@ public final class ExplainCommand {
         CompletableFuture<Long> endNs = response.thenApply(done -> System.nanoTime());
         Result result;
         try {
-            result = value == null ? connection.await(response) : connection.awaitWrite(operation, key, response, "repeat by '" + operation + "'");
+            result = value == null
+                    ? connection.await(response)
+                    : connection.awaitWrite(operation, key, response, "repeat by '" + operation + "'");
         } catch (KvException e) {
             throw buildFailureException(e, traceId, map, group);
         }

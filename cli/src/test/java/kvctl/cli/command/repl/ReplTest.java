@@ -33,6 +33,8 @@ import org.jline.terminal.impl.DumbTerminal;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
@@ -40,6 +42,7 @@ import picocli.CommandLine;
 final class ReplTest {
     private final FakeNode node = new FakeNode();
     private final ByteArrayOutputStream screen = new ByteArrayOutputStream();
+    private String editor = "false";
 
     @TempDir
     Path home;
@@ -63,6 +66,29 @@ final class ReplTest {
         String fits = "y".repeat(4094 - "put a ".length());
         assertThat(typeLines("put a " + fits + "y", "put b " + fits + "\ufffd", "put c " + fits, "get a", "get b"))
                 .containsSubsequence("4,095 bytes", "4,095 bytes", "ok  version", "'a' not found", "'b' not found");
+    }
+
+    @Test
+    void textThatWasNotUtf8IsRefused() throws IOException {
+        assertThat(typeLines("put city K\ufffdln")).contains("not valid UTF-8");
+        assertThat(node.writtenKeys()).isEmpty();
+    }
+
+    @Test
+    void pipeAfterDeleteDeletesNothing() throws IOException {
+        assertThat(typeLines("put cat Tom", "DEL k | cat", "\\watch delete k > cat", "get cat"))
+                .containsSubsequence("An unquoted |", "\\|", "An unquoted >", "\\o FILE", "Tom\n");
+    }
+
+    @Test
+    @DisabledOnOs(OS.WINDOWS)
+    void editorRunsOnlySavedText() throws IOException {
+        editor = "true";
+        assertThat(typeLines("append a x", "\\e", "get a")).contains("nothing was run", "> x\n");
+        editor = "touch"; // Saves the text unchanged.
+        assertThat(typeLines("append b x", "\\e", "get b")).contains("> xx\n");
+        editor = "echo append c y >";
+        assertThat(typeLines("append c x", "\\e", "get c")).contains("> xy\n");
     }
 
     @Test
@@ -248,6 +274,17 @@ final class ReplTest {
                 .contains("stale: solo as of index 1, term 3, last contact with the leader 84 ms ago")
                 .contains("on the disk of solo alone (index 2)", "not by 'nobody'")
                 .contains("default");
+    }
+
+    @Test
+    void outputRedirectionReplacesOnlyItsOwnFile() throws IOException {
+        Path script = Files.writeString(home.resolve("tour.kv"), "get a");
+
+        assertThat(typeLines("\\o ~/tour.kv", "\\o ~/out", "echo one", "\\o ~/out", "echo two", "\\o"))
+                .containsOnlyOnce("already exists");
+
+        assertThat(script).hasContent("get a");
+        assertThat(home.resolve("out")).hasContent("two");
     }
 
     @Test
@@ -654,7 +691,7 @@ final class ReplTest {
     private String runRepl(String typed, Consumer<Repl> action) throws IOException {
         TestConsole streams = new TestConsole();
         streams.env.putAll(Map.of("KVCTL_HOME", home.toString(), "HOME", home.toString()));
-        streams.env.put("TERM", "dumb");
+        streams.env.putAll(Map.of("TERM", "dumb", "EDITOR", editor));
         Console console = new Console(
                 streams.console().in(), screen, screen, new Console.TtyFlags(true, true, true), streams.env);
         GlobalSettings settings = GlobalSettings.fromEnvironment(streams.env).withCluster(node.address());
