@@ -2,14 +2,12 @@ package kvctl.cli.command.backup;
 
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.ReadOptions;
-import kvctl.cli.core.output.AtomicOutputStream;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CancelledException;
@@ -19,9 +17,7 @@ import kvctl.cli.core.shell.Target;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
-import kvctl.platform.PlatformFiles;
 import kvctl.protocol.ByteSizeFormat;
-import kvctl.protocol.SymbolicLinks;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
@@ -38,8 +34,8 @@ import picocli.CommandLine.Parameters;
         name = "backup",
         header = "Save all keys with their values to a file.",
         description = "%nEach shard is saved as a point-in-time snapshot; reads and writes continue meanwhile."
-                + " The file has checksums, and an existing file is replaced only when the new one is"
-                + " complete. 'restore' loads it into an empty cluster, which may have different groups,"
+                + " The file has checksums. It replaces only an empty file or an earlier backup of the same"
+                + " cluster; any other file is renamed. 'restore' loads it into an empty cluster, which may have different groups,"
                 + " nodes or shards. Keys are saved with their remaining TTL.",
         footer = {
             "  Save all keys:",
@@ -99,7 +95,7 @@ public final class BackupCommand implements Callable<Integer> {
             summary = out.summary();
             summary.requireAnyShard();
             if (!piped) {
-                keepFileThatMayHaveMore(summary, out.bytesWritten());
+                ExistingFileGuard.keepUnlessSuperseded(shell, Path.of(file), summary);
             }
             out.finish();
             bytes = out.bytesWritten();
@@ -122,26 +118,6 @@ public final class BackupCommand implements Callable<Integer> {
             printResult(summary, bytes, ms);
         }
         return 0;
-    }
-
-    /**
-     * Renames the existing file if it may have data that is missing from the new backup. A backup without keys counts
-     * as incomplete, because a cluster that has lost all its disks starts again empty.
-     */
-    private void keepFileThatMayHaveMore(BackupSummary summary, long bytes) throws IOException {
-        if (!Files.exists(Path.of(file)) || AtomicOutputStream.isWrittenInPlace(Path.of(file))) {
-            return;
-        }
-        Path existing = SymbolicLinks.resolve(Path.of(file));
-        long existingBytes = Files.size(existing);
-        boolean hasLostAllKeys = summary.keys() == 0 && existingBytes > bytes + BackupBlock.END_MARKER_BYTES;
-        if (existingBytes > 0 && (!summary.isComplete() || hasLostAllKeys)) {
-            Path kept = PlatformFiles.findUnusedNumberedPath(existing);
-            PlatformFiles.rename(existing, kept);
-            shell.output()
-                    .printWarning("The previous " + file
-                            + " may have keys that this backup does not have, so it was renamed to " + kept + ".");
-        }
     }
 
     private void printResult(BackupSummary summary, long bytes, long ms) {
