@@ -118,6 +118,11 @@ public final class BackupLoader {
         return restoredKeys;
     }
 
+    /** Returns the options with which {@code restore} continues after an interruption. */
+    String resumeOptions() {
+        return summary.isComplete() ? "--missing" : "--missing --partial";
+    }
+
     /** Returns how many keys have been restored so far, or null if none has been sent. */
     @Nullable
     String describeProgress() {
@@ -214,7 +219,7 @@ public final class BackupLoader {
             throw new UserException(
                     ExitCode.of(e.code().exitCode()),
                     "At least " + sentKeys + " of " + summary.keys() + " keys were restored. " + e.getMessage(),
-                    "kvctl restore FILE --missing restores the rest",
+                    "kvctl restore FILE " + resumeOptions() + " restores the rest",
                     e);
         }
     }

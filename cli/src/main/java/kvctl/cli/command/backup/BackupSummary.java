@@ -128,6 +128,18 @@ public final class BackupSummary {
         return missingShards().isEmpty() && incompleteShards().isEmpty();
     }
 
+    /**
+     * Fails if the backup has missing or incomplete shards.
+     *
+     * @param hint how the user can accept that
+     */
+    public void requireComplete(String fileName, String hint) {
+        if (!isComplete()) {
+            throw new UserException(
+                    ExitCode.UNSAFE, fileName + " is a partial backup. " + String.join(" ", warnings()), hint);
+        }
+    }
+
     /** Fails if all shards are missing. */
     public void requireAnyShard() {
         if (missingShards().size() == header.shards()) {

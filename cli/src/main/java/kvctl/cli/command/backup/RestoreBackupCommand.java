@@ -33,8 +33,8 @@ import picocli.CommandLine.Parameters;
         name = "restore",
         header = "Load the keys of a backup.",
         description = "%nThe cluster must be empty; it may have different groups, nodes and shards than the one"
-                + " that was backed up. The whole file is checked before anything is written. Restored keys"
-                + " and later writes get higher versions than any before the restore, and running watches"
+                + " that was backed up. The whole file is checked before anything is written, and a partial"
+                + " backup is refused unless --partial is given. Restored keys and later writes get higher versions than any before the restore, and running watches"
                 + " stop with exit code 7. A key with a TTL gets the TTL that remained when the backup was taken.",
         footer = {
             "  Load a backup into an empty cluster:",
@@ -65,6 +65,9 @@ public final class RestoreBackupCommand implements Callable<Integer> {
             description = "Only read and verify the whole file, and show what it contains. This needs no cluster.")
     private boolean onlyCheck;
 
+    @Option(names = "--partial", description = "Accept a backup that has missing or incomplete shards.")
+    private boolean allowsPartial;
+
     /** The loader of the current run, or null until the restore begins. */
     private @Nullable BackupLoader loader;
 
@@ -86,7 +89,9 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                         shell.cancellation().callCancellably(() -> BackupSummary.verifyAndSummarize(input, file));
                 if (onlyCheck) {
                     printContents(summary);
+                    checkCompleteness(summary, "--partial accepts it");
                 } else {
+                    checkCompleteness(summary, "nothing was restored; --partial restores the keys that it has");
                     restore(input, summary, startNs);
                 }
             } finally {
@@ -100,8 +105,14 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         return 0;
     }
 
-    private void printContents(BackupSummary summary) {
+    private void checkCompleteness(BackupSummary summary, String hint) {
+        if (!allowsPartial) {
+            summary.requireComplete(file, hint);
+        }
         summary.warnings().forEach(shell.output()::printWarning);
+    }
+
+    private void printContents(BackupSummary summary) {
         BackupBlock.FileHeader header = summary.header();
         try (RowWriter rows = shell.output()
                 .openSingleRowWriter(
@@ -138,7 +149,6 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         int shards = connection.shardMap().shardGroups().length;
         List<Object> cells =
                 new ArrayList<>(List.of(file, shards, restoredKeys, (System.nanoTime() - startNs) / 1_000_000));
-        summary.warnings().forEach(shell.output()::printWarning);
         if (!summary.missingShards().isEmpty()) {
             columns.add(Column.ofInteger("missing_shards"));
             cells.add(summary.missingShards().size());
@@ -163,7 +173,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                 isStream
                         ? "to restore the rest, run the command again with --missing"
                         : "to restore the rest: " + shell.settings().commandPrefix() + " restore " + CliText.quote(file)
-                                + " --missing",
+                                + " " + loader.resumeOptions(),
                 cause);
     }
 

@@ -13,14 +13,17 @@ import kvctl.text.UserException;
 
 /** An earlier backup that supplies the shards of which it has a newer copy than the nodes. */
 record FallbackBackup(Path file, BackupSummary summary) {
-    /** Reads and verifies the whole file. */
-    static FallbackBackup read(Shell shell, Path file) throws IOException {
+    /** Reads and verifies the whole file. Fails for a partial backup, unless the user has accepted one. */
+    static FallbackBackup read(Shell shell, Path file, boolean allowsPartial) throws IOException {
         if (Files.exists(file) && !Files.isRegularFile(file)) {
             throw UserException.usage(file + " is not a regular file, but --backup reads it twice.", null);
         }
-        return new FallbackBackup(
-                file,
-                shell.cancellation().callCancellably(() -> BackupSummary.verifyAndSummarize(file, file.toString())));
+        BackupSummary summary =
+                shell.cancellation().callCancellably(() -> BackupSummary.verifyAndSummarize(file, file.toString()));
+        if (!allowsPartial) {
+            summary.requireComplete(file.toString(), "nothing was changed; give a complete backup, or add --partial");
+        }
+        return new FallbackBackup(file, summary);
     }
 
     /**

@@ -36,9 +36,10 @@ final class LocalRecovery {
      * The options of the command.
      *
      * @param isForced whether to recover a cluster in which no group has lost its majority
+     * @param allowsPartial whether to recover a cluster of which some shards have no copy
      * @param waitMs how long to wait for nodes to start
      */
-    record Options(boolean isConfirmed, boolean isForced, long waitMs) {}
+    record Options(boolean isConfirmed, boolean isForced, boolean allowsPartial, long waitMs) {}
 
     /** A finished recovery, with the directory that keeps the old data. */
     record Result(BackupSummary summary, RecoveryDir kept) {}
@@ -204,6 +205,13 @@ final class LocalRecovery {
 
     private void confirm(BackupSummary summary) {
         shell.output().printInfo(data.describeTotal(summary));
+        if (!summary.missingShards().isEmpty() && !options.allowsPartial()) {
+            throw new UserException(
+                    ExitCode.UNSAFE,
+                    summary.missingShards().size() + " of " + summary.header().shards()
+                            + " shards have no copy, so no data was changed.",
+                    "--backup FILE takes them from a backup; --partial recovers without their keys");
+        }
         String question = "Rebuild '" + dir.name() + "' with " + Words.formatLargeCount(summary.keys(), "key") + "?";
         if (!options.isConfirmed() && !ConfirmPrompt.confirm(shell, question)) {
             throw new UserException(

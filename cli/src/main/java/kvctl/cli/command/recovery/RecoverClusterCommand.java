@@ -33,7 +33,7 @@ import picocli.CommandLine.Parameters;
                 "%nFinds the newest copy of each shard and shows what may be lost. After a confirmation, a cluster on"
                         + " this machine starts again with that data, and with the same name, addresses and credentials. The old"
                         + " data is kept. If the command is interrupted, run it again. For a cluster on other machines, it saves"
-                        + " the data to a file and prints the remaining steps.",
+                        + " the data to a file, prints the remaining steps and exits with 5.",
         footer = {
             "  Recover the current cluster, whether or not it is running:",
             "    kvctl cluster recover",
@@ -56,6 +56,11 @@ public final class RecoverClusterCommand implements Callable<Integer> {
             names = {"-y", "--yes"},
             description = "Don't ask, although the latest writes may be lost.")
     private boolean yes;
+
+    @Option(
+            names = "--partial",
+            description = "Recover even if some shards are missing entirely, or if --backup is a partial backup.")
+    private boolean allowsPartial;
 
     @Option(names = "--force", description = "Recover even if every group seems to have most of its disks.")
     private boolean force;
@@ -81,20 +86,17 @@ public final class RecoverClusterCommand implements Callable<Integer> {
         if (waitMs == 0) {
             throw UserException.usage("--wait must be more than 0, because the new nodes load the keys.", null);
         }
-        RemainingData data = new RemainingData(shell, backup == null ? null : FallbackBackup.read(shell, backup));
+        RemainingData data = new RemainingData(shell, backup == null ? null : FallbackBackup.read(shell, backup, allowsPartial));
         if (shell.selection().isRemote()) {
-            saveDeployedCluster(shell.connection().fetchClusterViewWithFullTimeout(), data);
-            return 0;
+            return saveDeployedCluster(shell.connection().fetchClusterViewWithFullTimeout(), data);
         }
         ClusterDir dir = shell.selection().localCluster();
         shell.session().applySettings(shell.settings().withCluster(dir.name()));
-        return ClusterLock.withLockForRecovery(shell, dir, () -> {
-            recoverLocalCluster(dir, data, new LocalRecovery.Options(yes, force, waitMs));
-            return 0;
-        });
+        LocalRecovery.Options options = new LocalRecovery.Options(yes, force, allowsPartial, waitMs);
+        return ClusterLock.withLockForRecovery(shell, dir, () -> recoverLocalCluster(dir, data, options));
     }
 
-    private void recoverLocalCluster(ClusterDir dir, RemainingData data, LocalRecovery.Options options)
+    private int recoverLocalCluster(ClusterDir dir, RemainingData data, LocalRecovery.Options options)
             throws IOException {
         LocalRecovery recovery = new LocalRecovery(shell, dir, data, options);
         ClusterView view = fetchViewIfRunning(dir);
@@ -103,12 +105,11 @@ public final class RecoverClusterCommand implements Callable<Integer> {
             result.summary().warnings().forEach(shell.output()::printWarning);
         } else {
             if (view != null && recovery.hasRemoteNodes(view.map())) {
-                saveDeployedCluster(view, data);
-                return;
+                return saveDeployedCluster(view, data);
             }
             if (view != null && view.isSettled() && !force) {
                 reportHealthyCluster(dir);
-                return;
+                return 0;
             }
             result = recovery.run(view);
         }
@@ -117,6 +118,7 @@ public final class RecoverClusterCommand implements Callable<Integer> {
         shell.output()
                 .printInfo("The old files and the saved keys stay here until you delete them:\n"
                         + result.kept().root());
+        return 0;
     }
 
     private void reportHealthyCluster(ClusterDir dir) {
@@ -127,7 +129,7 @@ public final class RecoverClusterCommand implements Callable<Integer> {
                     message,
                     "this adds the keys of the backup that the cluster does not have, even deleted ones:\n  "
                             + shell.settings().commandPrefix() + " restore " + CliText.quoteForHint(backup.toString())
-                            + " --missing");
+                            + (allowsPartial ? " --missing --partial" : " --missing"));
         }
         shell.output().printInfo(message);
         openResult().close();
@@ -141,8 +143,11 @@ public final class RecoverClusterCommand implements Callable<Integer> {
         }
     }
 
-    /** Saves the data of the responding nodes, and prints the steps that need the other machines. */
-    private void saveDeployedCluster(ClusterView view, RemainingData data) throws IOException {
+    /**
+     * Saves the data of the responding nodes, and prints the steps that need the other machines. Returns a nonzero exit
+     * code, because the cluster is not recovered until the user has taken them.
+     */
+    private int saveDeployedCluster(ClusterView view, RemainingData data) throws IOException {
         QuorumLoss lost = QuorumLoss.detect(view, null, id -> true);
         if (lost.hasNoAffectedGroups() && !force) {
             throw new UserException(
@@ -162,8 +167,9 @@ public final class RecoverClusterCommand implements Callable<Integer> {
         shell.output().printInfo(data.describeTotal(saved.summary()));
         printResult(saved.summary(), file);
         // Every change of nodes or groups raises the revision.
-        printRemainingSteps(
-                file, view.map().revision() == 0 ? null : PlatformFiles.findUnusedNumberedPath(Path.of(baseName)));
+        Path exportDir = view.map().revision() == 0 ? null : PlatformFiles.findUnusedNumberedPath(Path.of(baseName));
+        printRemainingSteps(file, saved.summary().isComplete(), exportDir);
+        return ExitCode.NO_QUORUM.code();
     }
 
     /**
@@ -171,7 +177,7 @@ public final class RecoverClusterCommand implements Callable<Integer> {
      *
      * @param exportDir the directory for new deployment files, or null if the deployed ones are certain to be current
      */
-    private void printRemainingSteps(Path file, @Nullable Path exportDir) {
+    private void printRemainingSteps(Path file, boolean isComplete, @Nullable Path exportDir) {
         String kvctl = "\n     " + shell.settings().commandPrefix() + " ";
         List<String> steps = new ArrayList<>();
         steps.add("Stop the clients. If they have written in the meantime, run this command again.");
@@ -182,8 +188,8 @@ public final class RecoverClusterCommand implements Callable<Integer> {
         }
         steps.add("Stop all nodes. On every machine, even one that returns later, move away the data directory and"
                 + " the files origin and origin.copy if they are next to it.");
-        steps.add("Start all nodes, and load the keys before you start the clients:" + kvctl + "restore " + file);
-        shell.output().printWarning("The keys are saved in " + file + ". To finish the recovery:");
+        steps.add("Start all nodes, and load the keys before you start the clients:" + kvctl + "restore " + file + (isComplete ? "" : " --partial"));
+        shell.output().printWarning("The keys are saved in " + file + ", but the cluster is not recovered yet. To finish:");
         for (int i = 0; i < steps.size(); i++) {
             shell.output().printWarning((i + 1) + ". " + steps.get(i));
         }

@@ -84,7 +84,7 @@ final class BackupAfterLossTest {
 
     private List<String> restoreAndRun(String command) {
         try (SimulatedShell target = new SimulatedShell(2, 3, home)) {
-            target.run("restore '" + file + "'").assertSuccess();
+            target.run("restore --partial '" + file + "'").assertSuccess();
             return target.run(command).assertSuccess().out().lines().toList();
         }
     }
@@ -142,9 +142,28 @@ final class BackupAfterLossTest {
 
         assertThat(backup.out()).contains("\"shards\":6", "\"missing_shards\":6");
         try (SimulatedShell target = new SimulatedShell(2, 3, home)) {
-            SimulatedShell.CommandResult restore = target.run("restore --quiet -o json '" + file + "'");
+            SimulatedShell.CommandResult restore = target.run("restore --partial --quiet -o json '" + file + "'");
             assertThat(restore.assertSuccess().out()).contains("\"missing_shards\":6");
             assertThat(restore.err()).startsWith("All keys of shards ").isEqualTo(backup.err());
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"n4 n5 n6, --partial, are missing", "n5 n6, --from n4, may be missing"})
+    void partialBackupIsRefusedByEveryCommandThatReadsIt(String lost, String options, String problem) {
+        kill(lost);
+        backUp(options).assertSuccess();
+
+        try (SimulatedShell target = new SimulatedShell(2, 3, home)) {
+            for (String command :
+                    List.of("restore", "restore --check", "restore --missing", "cluster recover --yes --backup")) {
+                assertThat(target.run(command + " '" + file + "'")
+                                .assertExitCode(ExitCode.UNSAFE.code())
+                                .err())
+                        .contains("is a partial backup", problem, "--partial");
+            }
+            assertThat(target.run("keys").out()).isEmpty();
+            assertThat(target.run("put k v -o json").out()).contains("\"version\":1,");
         }
     }
 
@@ -202,7 +221,7 @@ final class BackupAfterLossTest {
         kill("n2 n3 n4 n5 n6");
         backUp("--from n1 --partial").assertSuccess();
         kill("n1");
-        String check = "restore --check -o json '" + file + "'";
+        String check = "restore --check --partial -o json '" + file + "'";
 
         JsonNode row =
                 new ObjectMapper().readTree(kvctl.run(check).assertSuccess().out());
