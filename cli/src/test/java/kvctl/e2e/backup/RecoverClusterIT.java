@@ -197,6 +197,28 @@ final class RecoverClusterIT {
     }
 
     @Test
+    void clusterWithoutAnyDiskIsRecoveredFromABackupWithItsRequestIds() throws Exception {
+        startCluster("nodes: 1");
+        String append = "append paid x --request-id 19a2b3c4d5e-7c1e9a0b12345678-1";
+        run(append);
+        Path backup = home.resolve("nightly.backup");
+        kvctl.run("backup", backup.toString()).assertSuccess();
+        byte[] lastGood = Files.readAllBytes(backup);
+        run("cluster down");
+        ClusterDir.deleteTree(dir.root().resolve("nodes"));
+
+        assertThat(fail(ExitCode.UNSAFE, "cluster recover --yes")).contains("2 of 2 shards have no copy", "--partial");
+        kvctl.run("cluster", "recover", "--yes", "--backup", backup.toString()).assertSuccess();
+
+        run(append);
+        assertThat(run("get paid")).isEqualTo("x");
+        kvctl.run("backup", backup.toString()).assertSuccess();
+        kvctl.run("backup", backup.toString()).assertSuccess();
+        assertThat(home.resolve("nightly-1.backup")).hasBinaryContent(lastGood);
+        assertThat(home.resolve("nightly-2.backup")).doesNotExist();
+    }
+
+    @Test
     void backupWithAnotherNumberOfShardsIsRefused() throws Exception {
         kvctl.startCluster("--nodes", "1").assertSuccess();
         String backup = home.resolve("other.backup").toString();

@@ -8,6 +8,7 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Response;
+import kvctl.protocol.SavedSessions;
 
 /** One checksummed block of a backup file. The package documentation describes the binary format. */
 public sealed interface BackupBlock {
@@ -41,6 +42,9 @@ public sealed interface BackupBlock {
 
     /** A page of keys and values that belong to the shard of the preceding {@link ShardStart}. */
     record Rows(List<Response.Row> rows) implements BackupBlock {}
+
+    /** A page of the client sessions of the current shard, from the same snapshot as its rows. */
+    record Sessions(SavedSessions saved) implements BackupBlock {}
 
     /** Records that a partial backup leaves out a shard. Earlier rows of the shard must be ignored. */
     record MissingShard(int id) implements BackupBlock {}
@@ -77,7 +81,6 @@ public sealed interface BackupBlock {
                 out.varint(shard.version());
             }
             case Rows rows -> {
-                // If no key has a TTL, the older block type is used so that earlier releases can read the file.
                 boolean hasTtls = Response.Row.anyEnds(rows.rows());
                 out.u8(hasTtls ? 5 : 3);
                 for (Response.Row row : rows.rows()) {
@@ -97,6 +100,10 @@ public sealed interface BackupBlock {
                 out.u8(7);
                 out.varint(shard.id());
                 out.string(shard.source());
+            }
+            case Sessions sessions -> {
+                out.u8(8);
+                sessions.saved().write(out);
             }
             case EndMarker _ -> out.u8(4);
         }
@@ -129,6 +136,7 @@ public sealed interface BackupBlock {
             case 4 -> new EndMarker();
             case 6 -> new MissingShard(in.varint(Limits.MAX_SHARDS - 1));
             case 7 -> new IncompleteShard(in.varint(Limits.MAX_SHARDS - 1), in.string());
+            case 8 -> new Sessions(SavedSessions.read(in));
             default -> throw new ProtocolException("it has blocks of type " + kind);
         };
         in.end();

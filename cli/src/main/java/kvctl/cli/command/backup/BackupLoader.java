@@ -20,13 +20,14 @@ import kvctl.client.RequestId;
 import kvctl.client.Result;
 import kvctl.node.topology.KeyVersionFloor;
 import kvctl.protocol.Response;
+import kvctl.protocol.SavedSessions;
 import kvctl.protocol.Shards;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Loads the keys of a verified backup into a cluster, in batches that each belong to one shard. Several batches are in
+ * Loads the keys and client sessions of a verified backup into a cluster, in batches that each belong to one shard. Several batches are in
  * flight at a time. Existing keys are left unchanged. An instance loads one backup.
  */
 public final class BackupLoader {
@@ -65,6 +66,9 @@ public final class BackupLoader {
     private long sentKeys;
     private long restoredKeys;
 
+    /** The shard of the backup that is being read. */
+    private int savedShard;
+
     /** The number of keys in all batches sent so far, including those without a response. */
     private long submittedKeys;
 
@@ -78,10 +82,21 @@ public final class BackupLoader {
 
     private record SentBatch(int shard, Batch batch, CompletableFuture<Result> response) {}
 
-    /** The rows of one shard that will be written in a single Raft log entry. */
+    /** The rows or the sessions of one shard that will be written in a single Raft log entry. */
     private static final class Batch {
         final List<Response.Row> rows = new ArrayList<>();
         int bytes;
+
+        @Nullable
+        SavedSessions sessions;
+
+        static Batch of(SavedSessions sessions) {
+            Batch batch = new Batch();
+            batch.sessions = sessions;
+            batch.bytes =
+                    sessions.sizeBytes() + ROW_COST_BYTES * sessions.sessions().size();
+            return batch;
+        }
 
         long costBytes() {
             return bytes + (long) ROW_COST_BYTES * rows.size();
@@ -103,12 +118,8 @@ public final class BackupLoader {
      * @param fileName the name to use in error messages
      */
     public long load(Path file, String fileName) throws IOException {
-        raiseShardVersions();
-        summary.forEachBlock(file, fileName, shard -> true, block -> {
-            if (block instanceof BackupBlock.Rows rows) {
-                rows.rows().forEach(this::addToBatch);
-            }
-        });
+        prepareShards();
+        summary.forEachBlock(file, fileName, shard -> true, this::loadBlock);
         for (int shard : List.copyOf(pendingBatches.keySet())) {
             sendBatch(shard);
         }
@@ -116,6 +127,21 @@ public final class BackupLoader {
             awaitOldestBatch();
         }
         return restoredKeys;
+    }
+
+    private void loadBlock(BackupBlock block) {
+        if (block instanceof BackupBlock.ShardStart start) {
+            savedShard = start.id();
+        } else if (block instanceof BackupBlock.Sessions sessions && hasSameShards()) {
+            send(savedShard, Batch.of(sessions.saved()));
+        } else if (block instanceof BackupBlock.Rows rows) {
+            rows.rows().forEach(this::addToBatch);
+        }
+    }
+
+    /** Returns whether each key stays in its shard. A session does not name its keys, so it cannot follow them. */
+    private boolean hasSameShards() {
+        return summary.header().shards() == shards;
     }
 
     /** Returns the options with which {@code restore} continues after an interruption. */
@@ -135,10 +161,10 @@ public final class BackupLoader {
      * Raises the version of every shard to the version floor (the lowest key version that may be assigned after the
      * restore), including shards that receive no keys. This terminates all watches.
      */
-    private void raiseShardVersions() {
-        List<CompletableFuture<Result>> responses = IntStream.range(0, shards)
-                .mapToObj(shard -> requestRestore(shard, new Batch(), null))
-                .toList();
+    private void prepareShards() {
+        List<CompletableFuture<Result>> responses = new ArrayList<>();
+        IntStream.range(0, shards).forEach(shard -> responses.add(requestRestore(shard, new Batch(), null)));
+        responses.addAll(prepareSessions());
         shell.errorReporter().setMayHaveTakenEffect(true);
         try {
             connection.await(CompletableFuture.allOf(responses.toArray(CompletableFuture<?>[]::new)));
@@ -153,6 +179,20 @@ public final class BackupLoader {
                     "run the restore again once all groups accept writes",
                     e);
         }
+    }
+
+    /**
+     * Checks that the nodes can restore sessions, before any key is written. If the sessions have no place in the new
+     * shards, this marks them as evicted instead, so that a retry has an unknown outcome and is not applied twice.
+     */
+    private List<CompletableFuture<Result>> prepareSessions() {
+        if (summary.highestSessionId().equals(SavedSessions.Id.ZERO)) {
+            return List.of();
+        }
+        SavedSessions.Id floor = hasSameShards() ? SavedSessions.Id.ZERO : summary.highestSessionId();
+        return IntStream.range(0, hasSameShards() ? 1 : shards)
+                .mapToObj(shard -> requestRestore(shard, Batch.of(new SavedSessions(floor, List.of())), null))
+                .toList();
     }
 
     /** Returns whether a completed request has failed without effect. */
@@ -180,10 +220,14 @@ public final class BackupLoader {
         }
     }
 
-    /** Sends the pending batch of a shard, after waiting for earlier ones if the window is full. */
     private void sendBatch(int shard) {
         Batch batch = pendingBatches.remove(shard);
         pendingBytes -= batch.bytes;
+        send(shard, batch);
+    }
+
+    /** Sends a batch, after waiting for earlier ones if the window is full. */
+    private void send(int shard, Batch batch) {
         while (!window.canSend(batch.costBytes())) {
             awaitOldestBatch();
         }
@@ -194,7 +238,9 @@ public final class BackupLoader {
     }
 
     private CompletableFuture<Result> requestRestore(int shard, Batch batch, @Nullable RequestId id) {
-        return connection.send(client -> client.admin().restoreAsync(shard, versionFloor, batch.rows, id));
+        return connection.send(client -> batch.sessions == null
+                ? client.admin().restoreAsync(shard, versionFloor, batch.rows, id)
+                : client.admin().restoreSessionsAsync(shard, batch.sessions));
     }
 
     private void awaitOldestBatch() {

@@ -4,18 +4,23 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.Shell;
+import kvctl.client.AdminClient;
+import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Response;
+import kvctl.protocol.SavedSessions;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -44,6 +49,7 @@ public final class BackupSaver {
     /** The source of the latest request for each shard. */
     private final Map<Integer, BackupSources.Source> sourceByShard = new TreeMap<>();
 
+    private final Set<String> nodesWithoutSessions = new TreeSet<>();
     private long savedKeys;
 
     /**
@@ -188,13 +194,43 @@ public final class BackupSaver {
         BackupSources.Source source = sources == null ? BackupSources.Source.LEADER : sources.select(shard);
         sourceByShard.put(shard, source);
         Reads reads = source.isStale() ? Reads.STALE : null;
-        return connection.send(
-                client -> client.with(reads).admin().snapshotPageAsync(shard, source.nodeId(), 0, FIRST_KEY));
+        return connection.send(client -> {
+            AdminClient admin = client.with(reads).admin();
+            // A node of release 11 serves only keys, and a backup must work before and during its upgrade.
+            return admin.sessionPageAsync(shard, source.nodeId(), 0, SavedSessions.Id.ZERO)
+                    .exceptionallyCompose(thrown -> KvClient.failure(thrown).code() == KvException.Code.CONFLICT
+                            ? admin.snapshotPageAsync(shard, source.nodeId(), 0, FIRST_KEY)
+                            : CompletableFuture.failedFuture(thrown));
+        });
+    }
+
+    /** Saves the client sessions of a shard, and returns the first page of its keys. */
+    private Response.ViewPage saveSessions(int shard, Result first, BackupWriter out) throws IOException {
+        if (!(first.response() instanceof Response.SessionPage page)) {
+            nodesWithoutSessions.add(first.node());
+            return (Response.ViewPage) first.response();
+        }
+        out.writeSessions(page.saved());
+        while (page.hasMoreSessions()) {
+            long viewId = page.keys().viewId();
+            SavedSessions.Id last = page.saved().sessions().getLast().id();
+            page = (Response.SessionPage) connection
+                    .sendAndAwait(client -> client.admin().sessionPageAsync(shard, first.nodeId(), viewId, last))
+                    .response();
+            out.writeSessions(page.saved());
+        }
+        return page.keys();
+    }
+
+    /** Returns the names of the nodes whose shards were saved without sessions, because they run an older release. */
+    public Set<String> nodesWithoutSessions() {
+        return nodesWithoutSessions;
     }
 
     private long saveShard(int shard, Result first, BackupWriter out) throws IOException {
-        Response.ViewPage view = (Response.ViewPage) first.response();
-        out.write(new BackupBlock.ShardStart(shard, view.page().shardVersion()));
+        out.write(new BackupBlock.ShardStart(
+                shard, SnapshotPrefetcher.keysOf(first).page().shardVersion()));
+        Response.ViewPage view = saveSessions(shard, first, out);
         long keys = 0;
         while (true) {
             List<Response.Row> rows = view.page().rows();

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,6 +15,7 @@ import java.util.TreeMap;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import kvctl.cli.core.output.ShardRanges;
+import kvctl.protocol.SavedSessions;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -25,6 +27,7 @@ public final class BackupSummary {
     private BackupBlock.FileHeader header;
     private Section current;
     private long maxVersion;
+    private SavedSessions.Id highestSessionId = SavedSessions.Id.ZERO;
 
     /** The last part of the file that describes a shard. A shard has several parts if it was saved again. */
     private static final class Section {
@@ -75,6 +78,9 @@ public final class BackupSummary {
             maxVersion = Math.max(maxVersion, start.version());
         } else if (block instanceof BackupBlock.Rows rows) {
             current.keys += rows.rows().size();
+        } else if (block instanceof BackupBlock.Sessions sessions) {
+            highestSessionId =
+                    Collections.max(List.of(highestSessionId, sessions.saved().highestId()));
         } else if (block instanceof BackupBlock.IncompleteShard incomplete) {
             current.incompleteSource = incomplete.source();
         } else if (block instanceof BackupBlock.MissingShard missing) {
@@ -96,6 +102,11 @@ public final class BackupSummary {
     /** Returns the highest version of any shard. */
     long maxVersion() {
         return maxVersion;
+    }
+
+    /** Returns the highest id of a client session in any shard, or zero if the backup has no sessions. */
+    SavedSessions.Id highestSessionId() {
+        return highestSessionId;
     }
 
     /** Returns the version of a shard, which grows with every write, or -1 if the shard is missing. */
@@ -168,7 +179,7 @@ public final class BackupSummary {
     }
 
     /**
-     * Reads the backup file again, and passes the start and the rows of the selected shards to the consumer. It skips
+     * Reads the backup file again, and passes the start, the sessions and the rows of the selected shards to the consumer. It skips
      * those that a later part of the file supersedes.
      */
     public void forEachBlock(Path file, String fileName, IntPredicate shards, BlockConsumer consumer)
@@ -179,7 +190,8 @@ public final class BackupSummary {
                 if (block instanceof BackupBlock.ShardStart start) {
                     isSelected = shards.test(start.id()) && sections.get(start.id()).firstBlock == in.blocksRead();
                 }
-                if (isSelected && (block instanceof BackupBlock.ShardStart || block instanceof BackupBlock.Rows)) {
+                boolean isContent = block instanceof BackupBlock.Sessions || block instanceof BackupBlock.Rows;
+                if (isSelected && (block instanceof BackupBlock.ShardStart || isContent)) {
                     consumer.accept(block);
                 }
             }

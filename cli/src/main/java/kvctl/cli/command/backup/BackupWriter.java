@@ -6,6 +6,7 @@ import java.io.OutputStream;
 import java.nio.file.Path;
 import kvctl.cli.core.output.AtomicOutputStream;
 import kvctl.protocol.BuildInfo;
+import kvctl.protocol.SavedSessions;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +61,13 @@ public final class BackupWriter implements Closeable {
         summary.add(block, blockIndex);
         out.write(encoded);
         bytes += encoded.length;
+    }
+
+    /** Writes a page of the current shard's client sessions, unless the shard has never had one. */
+    public void writeSessions(SavedSessions saved) throws IOException {
+        if (!saved.highestId().equals(SavedSessions.Id.ZERO)) {
+            write(new BackupBlock.Sessions(saved));
+        }
     }
 
     /** Writes the end marker and flushes the output. If the target is a file, this also gives it its final name. */

@@ -53,7 +53,7 @@ final class SnapshotPrefetcher {
         Prefetch prefetch = prefetches.remove(shard);
         boolean isUsable = prefetch != null && nowMs.getAsLong() - prefetch.requestedMs < MAX_AGE_MS;
         Result first = connection.await(isUsable ? prefetch.firstPage : requestFirstPage.apply(shard));
-        if (!((Response.ViewPage) first.response()).page().more()) {
+        if (!keysOf(first).page().more()) {
             for (int next = shard + 1; next < shardCount && next <= shard + MAX_PREFETCHED_SHARDS; next++) {
                 if (!isOmitted.test(next)) {
                     prefetches.computeIfAbsent(next, id -> new Prefetch(requestFirstPage.apply(id), nowMs.getAsLong()));
@@ -61,5 +61,12 @@ final class SnapshotPrefetcher {
             }
         }
         return first;
+    }
+
+    /** Returns the keys in a page of a snapshot, which may also have sessions. */
+    static Response.ViewPage keysOf(Result page) {
+        return page.response() instanceof Response.SessionPage sessions
+                ? sessions.keys()
+                : (Response.ViewPage) page.response();
     }
 }

@@ -13,10 +13,13 @@
  * <p>A restore loads the keys, their values and their remaining TTLs, which count from the time of the restore. Each
  * key is mapped to its shard again, so the target cluster may have different groups and a different number of shards.
  * All shards continue above a {@link kvctl.node.topology.KeyVersionFloor}, and each restored key gets a new version, so no version
- * or fencing token from before the restore is valid for it. A backup does not contain the deduplication state, so an
- * earlier write that is retried with its {@code --request-id} counts as a new write. The whole file is read and
+ * or fencing token from before the restore is valid for it. The whole file is read and
  * verified before the first key is written. An existing key is left unchanged, because it was written after the backup;
  * this also allows an interrupted restore to be repeated ({@code --missing}).
+ *
+ * <p>Each shard's client sessions come from the same snapshot as its keys, so a retry after a restore is applied only
+ * if the backup does not have its effect. They are merged into the shard with the same id. If the number of shards
+ * differs, every shard's session floor is raised above them instead.
  *
  * <h2>File format</h2>
  *
@@ -37,6 +40,9 @@
  * block, so a release that cannot report the missing shards refuses the file.</td></tr>
  * <tr><td>7 incomplete shard</td><td>shard id, name of the source; marks the current shard as possibly without its
  * latest writes. A release that cannot report this refuses the file.</td></tr>
+ * <tr><td>8 sessions</td><td>a page of the current shard's {@link kvctl.protocol.SavedSessions}: the session floor, the
+ * number of sessions, and for each its id, whether it has an idempotency key, and its cached results. An id is a start
+ * time and a u64.</td></tr>
  * </table>
  */
 package kvctl.cli.command.backup;

@@ -86,7 +86,8 @@ public final class RecoverClusterCommand implements Callable<Integer> {
         if (waitMs == 0) {
             throw UserException.usage("--wait must be more than 0, because the new nodes load the keys.", null);
         }
-        RemainingData data = new RemainingData(shell, backup == null ? null : FallbackBackup.read(shell, backup, allowsPartial));
+        RemainingData data =
+                new RemainingData(shell, backup == null ? null : FallbackBackup.read(shell, backup, allowsPartial));
         if (shell.selection().isRemote()) {
             return saveDeployedCluster(shell.connection().fetchClusterViewWithFullTimeout(), data);
         }
@@ -188,8 +189,10 @@ public final class RecoverClusterCommand implements Callable<Integer> {
         }
         steps.add("Stop all nodes. On every machine, even one that returns later, move away the data directory and"
                 + " the files origin and origin.copy if they are next to it.");
-        steps.add("Start all nodes, and load the keys before you start the clients:" + kvctl + "restore " + file + (isComplete ? "" : " --partial"));
-        shell.output().printWarning("The keys are saved in " + file + ", but the cluster is not recovered yet. To finish:");
+        steps.add("Start all nodes, and load the keys before you start the clients:" + kvctl + "restore " + file
+                + (isComplete ? "" : " --partial"));
+        shell.output()
+                .printWarning("The keys are saved in " + file + ", but the cluster is not recovered yet. To finish:");
         for (int i = 0; i < steps.size(); i++) {
             shell.output().printWarning((i + 1) + ". " + steps.get(i));
         }

@@ -36,8 +36,13 @@ record RemainingData(Shell shell, @Nullable FallbackBackup fallback) {
                 .map(node -> node.info().nodeId())
                 .toList();
         try (BackupWriter out = BackupWriter.forFile(file)) {
-            new BackupSaver(shell, view, responding, true).save(out);
-            return finish(out, view.map(), List.of());
+            BackupSaver saver = new BackupSaver(shell, view, responding, true);
+            saver.save(out);
+            List<String> warnings = saver.nodesWithoutSessions().stream()
+                    .map(node -> "Request ids cannot be read from " + node + " until it runs this release, so a retry"
+                            + " of a write to its shards would be applied again.")
+                    .toList();
+            return finish(out, view.map(), warnings);
         }
     }
 

@@ -25,6 +25,7 @@ import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
+import kvctl.protocol.SavedSessions;
 import kvctl.protocol.ShardMap;
 import kvctl.storage.common.StorageException;
 import kvctl.text.ExitCode;
@@ -214,6 +215,7 @@ final class SurvivingDisks implements AutoCloseable {
         try (ShardSnapshot snapshot = disk.openShard(copy.replica().groupId(), shard)) {
             Response.Page page = snapshot.readPage(new byte[0], Limits.TARGET_PAGE_BYTES);
             out.write(new BackupBlock.ShardStart(shard, page.shardVersion()));
+            saveSessions(snapshot, out);
             while (true) {
                 shell.cancellation().throwIfCancelled();
                 out.write(new BackupBlock.Rows(page.rows()));
@@ -228,6 +230,19 @@ final class SurvivingDisks implements AutoCloseable {
         }
         if (!copy.hasAllWrites()) {
             out.write(new BackupBlock.IncompleteShard(shard, copy.describeSource(map)));
+        }
+    }
+
+    private void saveSessions(ShardSnapshot snapshot, BackupWriter out) throws IOException {
+        SavedSessions.Id last = SavedSessions.Id.ZERO;
+        while (true) {
+            shell.cancellation().throwIfCancelled();
+            ShardSnapshot.SessionPage page = snapshot.readSessions(last, Limits.TARGET_PAGE_BYTES / 4);
+            out.writeSessions(page.saved());
+            if (!page.hasMore()) {
+                return;
+            }
+            last = page.saved().sessions().getLast().id();
         }
     }
 

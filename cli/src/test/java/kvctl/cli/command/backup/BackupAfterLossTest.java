@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
 import kvctl.cli.SimulatedShell;
+import kvctl.protocol.Hello;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
@@ -236,6 +237,23 @@ final class BackupAfterLossTest {
         Files.write(file, bytes);
         assertThat(kvctl.run(check).assertExitCode(ExitCode.CONFIG.code()).err())
                 .contains("is corrupt in block");
+    }
+
+    @Test
+    void backupFailsIfAnotherClusterReplacesItsOwn() {
+        long[] lifetimeId = {1};
+        SimulatedShell remote = kvctl.openRemoteSession(
+                transport -> HandshakeRewriter.wrap(transport, Hello.VERSION, () -> lifetimeId[0]));
+        // The backup waits for the shards of g2 until all nodes return with another identity.
+        kill("n5 n6");
+        kvctl.cluster().later(2_000, () -> {
+            kvctl.cluster().kill(List.of("n1", "n2", "n3", "n4"));
+            lifetimeId[0]++;
+            kvctl.cluster().start(kvctl.cluster().nodeNames());
+        });
+
+        assertThat(remote.run("backup '" + file + "' --timeout 30s").err()).contains("replaced this one");
+        assertThat(file).doesNotExist();
     }
 
     @Test

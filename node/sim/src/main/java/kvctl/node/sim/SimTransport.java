@@ -395,6 +395,8 @@ final class SimTransport implements Transport, WatchBufferLimit, InvariantMonito
         private static int valueBytes(Response response) {
             if (response instanceof Response.Relaxed relaxed) {
                 return valueBytes(relaxed.answer());
+            } else if (response instanceof Response.SessionPage page) {
+                return page.saved().sizeBytes() + valueBytes(page.keys());
             } else if (response instanceof Response.ViewPage view) {
                 return valueBytes(view.page());
             } else if (response instanceof Response.Page page) {
