@@ -1,15 +1,16 @@
 package kvctl.client;
 
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import kvctl.protocol.Op;
 import kvctl.protocol.Txn;
+import kvctl.protocol.Utf8;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The reads, writes and transactions of a {@link KvClient}. Each operation takes either strings, which are encoded as
- * UTF-8, or byte arrays, and has a blocking form and an asynchronous one. All methods are thread-safe.
+ * UTF-8, or byte arrays, and has a blocking form and an asynchronous one. All methods are thread-safe. Both forms throw
+ * an {@link IllegalArgumentException} if a string has an unpaired surrogate, which UTF-8 cannot encode.
  *
  * <p>Reads are linearizable and writes wait for a majority, unless a view or the cluster's topology selects a weaker
  * level. A compare-and-set, an increment, a write with a TTL and a transaction always wait for a majority.
@@ -79,7 +80,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     KvException} if the request fails
      */
     public CompletableFuture<Result> getWithVersionAsync(String key) {
-        return calls.startRead(Op.GET, utf8(key, "key"));
+        return calls.startRead(Op.GET, Utf8.encode(key, "key"));
     }
 
     /**
@@ -122,7 +123,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     be lost}; it fails with a {@link KvException} if the request fails
      */
     public CompletableFuture<Result> putAsync(String key, String value, RequestId... id) {
-        return calls.startWrite(Op.PUT, utf8(key, "key"), 0, utf8(value, "value"), atMostOne(id));
+        return calls.startWrite(Op.PUT, Utf8.encode(key, "key"), 0, Utf8.encode(value, "value"), atMostOne(id));
     }
 
     /**
@@ -179,7 +180,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     fails
      */
     public CompletableFuture<Result> putAsync(String key, String value, Duration ttl, RequestId... id) {
-        return startPutWithTtl(Txn.when(), utf8(key, "key"), utf8(value, "value"), ttl, atMostOne(id));
+        return startPutWithTtl(Txn.when(), Utf8.encode(key, "key"), Utf8.encode(value, "value"), ttl, atMostOne(id));
     }
 
     /**
@@ -224,7 +225,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     be lost}; it fails with a {@link KvException} if the request fails
      */
     public CompletableFuture<Result> appendAsync(String key, String value, RequestId... id) {
-        return calls.startWrite(Op.APPEND, utf8(key, "key"), 0, utf8(value, "value"), atMostOne(id));
+        return calls.startWrite(Op.APPEND, Utf8.encode(key, "key"), 0, Utf8.encode(value, "value"), atMostOne(id));
     }
 
     /**
@@ -278,7 +279,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     KvException} if the request fails
      */
     public CompletableFuture<Result> deleteAsync(String key, RequestId... id) {
-        return calls.startWrite(Op.DELETE, utf8(key, "key"), 0, null, atMostOne(id));
+        return calls.startWrite(Op.DELETE, Utf8.encode(key, "key"), 0, null, atMostOne(id));
     }
 
     /**
@@ -335,7 +336,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     KvException} if the request fails
      */
     public CompletableFuture<Result> deleteAsync(String key, long expectedVersion, RequestId... id) {
-        return calls.startWrite(Op.DELETE, utf8(key, "key"), expectedVersion, null, atMostOne(id));
+        return calls.startWrite(Op.DELETE, Utf8.encode(key, "key"), expectedVersion, null, atMostOne(id));
     }
 
     /**
@@ -395,7 +396,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     KvException} if the request fails
      */
     public CompletableFuture<Result> casAsync(String key, long expectedVersion, String value, RequestId... id) {
-        return calls.startWrite(Op.CAS, utf8(key, "key"), expectedVersion, utf8(value, "value"), atMostOne(id));
+        return calls.startWrite(Op.CAS, Utf8.encode(key, "key"), expectedVersion, Utf8.encode(value, "value"), atMostOne(id));
     }
 
     /**
@@ -460,7 +461,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      */
     public CompletableFuture<Result> casAsync(
             String key, long expectedVersion, String value, Duration ttl, RequestId... id) {
-        return startCasWithTtl(utf8(key, "key"), expectedVersion, utf8(value, "value"), ttl, atMostOne(id));
+        return startCasWithTtl(Utf8.encode(key, "key"), expectedVersion, Utf8.encode(value, "value"), ttl, atMostOne(id));
     }
 
     /**
@@ -510,7 +511,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @return a future of the new value; it fails with a {@link KvException} if the request fails
      */
     public CompletableFuture<Long> incrAsync(String key, long delta, RequestId... id) {
-        return startIncr(utf8(key, "key"), delta, atMostOne(id));
+        return startIncr(Utf8.encode(key, "key"), delta, atMostOne(id));
     }
 
     /**
@@ -603,13 +604,5 @@ public abstract sealed class KeyValueOperations permits KvClient {
             throw new IllegalArgumentException("A write has at most one request id, not " + ids.length + ".");
         }
         return ids == null || ids.length == 0 ? null : ids[0];
-    }
-
-    /** Encodes an argument as UTF-8. If the argument is null, the exception's message calls it {@code name}. */
-    static byte[] utf8(String text, String name) {
-        if (text == null) {
-            throw new NullPointerException("The " + name + " must not be null.");
-        }
-        return text.getBytes(StandardCharsets.UTF_8);
     }
 }

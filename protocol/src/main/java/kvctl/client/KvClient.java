@@ -11,6 +11,7 @@ import javax.net.ssl.SSLContext;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Internal;
 import kvctl.protocol.KeyEvent;
+import kvctl.protocol.Utf8;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,7 +85,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      * @param limit the maximum total number of rows
      */
     public Scan scan(String prefix, String from, long limit) {
-        return new Scan(this, utf8(prefix, "prefix"), utf8(from, "first key"), limit);
+        return new Scan(this, Utf8.encode(prefix, "prefix"), Utf8.encode(from, "first key"), limit);
     }
 
     /**
@@ -158,7 +159,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      *     to start when the watch is established
      */
     public Watch watch(KeyEvent.Scope scope, String watched, @Nullable String position) {
-        return watch(scope, utf8(watched, "key or prefix"), position);
+        return watch(scope, Utf8.encode(watched, "key or prefix"), position);
     }
 
     /**
@@ -196,7 +197,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      */
     public KvLock lock(String name, Duration ttl, Duration maxWait) {
         calls.checkMayBlock();
-        KvLock lock = requestLock(utf8(name, "name"), ttl, maxWait);
+        KvLock lock = requestLock(Utf8.encode(name, "name"), ttl, maxWait);
         try {
             await(lock.acquired());
             return lock;
@@ -381,7 +382,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
          * cluster that responds.
          */
         public Builder clusterId(String value) {
-            clusterId = value;
+            clusterId = Utf8.requireEncodable(value, "cluster name");
             return this;
         }
 
@@ -394,7 +395,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
 
         /** Sets the name by which the client identifies itself to nodes. */
         public Builder name(String value) {
-            name = value;
+            name = Utf8.requireEncodable(value, "name");
             return this;
         }
 

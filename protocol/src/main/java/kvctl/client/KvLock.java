@@ -3,6 +3,7 @@ package kvctl.client;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import kvctl.protocol.Txn;
 import org.jspecify.annotations.Nullable;
 
@@ -43,8 +44,10 @@ public final class KvLock implements AutoCloseable {
     private final FutureCopies<KvException> lostCopies;
     private final CompletableFuture<Boolean> released;
     private final FutureCopies<Boolean> releasedCopies;
+    private final AtomicBoolean isClosed = new AtomicBoolean();
     private volatile LockAcquisition.@Nullable Grant grant;
-    private volatile boolean isClosed;
+    private volatile boolean isLostObserved;
+    private volatile boolean isReleasedObserved;
 
     /** The earliest time at which the key can expire, or {@link Long#MIN_VALUE} if the lock is not held. */
     private volatile long validUntilMs = Long.MIN_VALUE;
@@ -132,15 +135,18 @@ public final class KvLock implements AutoCloseable {
      * client is closed. The lock is not renewed after that. Closing the lock does not complete the future.
      */
     public CompletableFuture<KvException> lost() {
+        isLostObserved = true;
         return lostCopies.get();
     }
 
     /**
      * Returns a future of the result of {@link #close}. It is true if the lock was held until its release, and false if
      * it had expired, had been deleted or overwritten, or was never acquired. The future fails with a
-     * {@link KvException} if the release failed, in which case the lock may remain until its TTL has elapsed.
+     * {@link KvException} if the release failed, in which case the lock may remain until its TTL has elapsed. A caller
+     * who obtains this future before closing the lock must check it, because {@link #close} then throws no exception.
      */
     public CompletableFuture<Boolean> released() {
+        isReleasedObserved = true;
         return releasedCopies.get();
     }
 
@@ -150,7 +156,7 @@ public final class KvLock implements AutoCloseable {
      */
     public Duration remainingTime() {
         long nowMs = scheduler.nowMs();
-        return isClosed ? Duration.ZERO : Duration.ofMillis(Math.max(nowMs, validUntilMs) - nowMs);
+        return isClosed.get() ? Duration.ZERO : Duration.ofMillis(Math.max(nowMs, validUntilMs) - nowMs);
     }
 
     /**
@@ -207,7 +213,7 @@ public final class KvLock implements AutoCloseable {
 
     private void reportLoss(KvException reason) {
         cancelTimers();
-        if (!isClosed) {
+        if (!isClosed.get()) {
             lost.complete(reason);
         }
     }
@@ -230,11 +236,33 @@ public final class KvLock implements AutoCloseable {
     /**
      * Releases the lock, or stops waiting for it. A key that belongs to another holder is never deleted. This method
      * waits for the cluster's response, also on an interrupted thread, but not on the client's I/O thread.
-     * It throws no exception: {@link #released} reports the result. Closing a lock again has no effect.
+     * Closing a lock again has no effect.
+     *
+     * @throws KvException with {@code UNKNOWN} if the lock was lost, so that the caller's work may have overlapped with
+     *     that of another holder. Without the cluster's response, a lock counts as lost if it may have expired. Nothing
+     *     is thrown if the caller has obtained {@link #released}, or has obtained {@link #lost} and it has completed.
      */
     @Override
     public void close() {
-        isClosed = true;
+        boolean wasAcquired = acquired.isDone() && grant != null;
+        boolean mayHaveExpired = remainingTime().isZero();
+        boolean isFirstClose = !isClosed.getAndSet(true);
+        boolean isReportedByFuture = isReleasedObserved || isLostObserved && lost.isDone();
+        startAndAwaitRelease();
+        boolean hasResponse = released.isDone() && !released.isCompletedExceptionally();
+        boolean wasLost = hasResponse ? !released.join() : mayHaveExpired;
+        if (wasAcquired && isFirstClose && wasLost && !isReportedByFuture) {
+            throw new KvException(
+                    KvException.Code.UNKNOWN,
+                    KvException.Outcome.UNKNOWN,
+                    "The lock '" + ClientErrors.formatKey(key) + "' was lost before it was closed, so another holder"
+                            + " may have worked at the same time.",
+                    "catch this exception, or obtain the lock's released() before closing it and check the result",
+                    null);
+        }
+    }
+
+    private void startAndAwaitRelease() {
         if (!transport.execute(this::release)) {
             if (grant == null) {
                 released.complete(false);

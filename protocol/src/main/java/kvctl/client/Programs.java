@@ -5,6 +5,7 @@ import java.util.concurrent.CompletableFuture;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import kvctl.protocol.Utf8;
 
 /**
  * Requests that are supported only by clusters whose nodes run an external, user-supplied program; see
@@ -33,7 +34,7 @@ public final class Programs {
      */
     public static CompletableFuture<String> send(KvClient client, int nodeId, String body) {
         return client.calls
-                .sendToNode("send", nodeId, new Request.Send(body.getBytes(StandardCharsets.UTF_8)), Long.MAX_VALUE)
+                .sendToNode("send", nodeId, new Request.Send(Utf8.encode(body, "body")), Long.MAX_VALUE)
                 .thenApply(response -> new String(((Response.Value) response).value(), StandardCharsets.UTF_8));
     }
 }

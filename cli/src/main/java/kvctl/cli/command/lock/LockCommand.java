@@ -115,6 +115,8 @@ public final class LockCommand implements Callable<Integer> {
         ClusterConnection connection = shell.keyValueConnection();
         try (SignalForwarder signals = new SignalForwarder();
                 KvLock lock = connection.requestLock(key, lockTtl, maxWait)) {
+            // Obtaining this future keeps close() from throwing, so that the command reports a loss in its own words.
+            CompletableFuture<Boolean> released = lock.released();
             awaitLockOrSignal(key, lock, signals);
             if (signals.firstExitCode().isDone()) {
                 return signals.firstExitCode().join();
@@ -124,7 +126,8 @@ public final class LockCommand implements Callable<Integer> {
             }
             connection.await(lock.acquired());
             int exitCode = runWhileHeld(key, lock, launcher, signals);
-            release(key, lock);
+            lock.close();
+            checkRelease(key, released);
             return exitCode;
         } catch (IOException e) {
             throw launcher.startError(e);
@@ -142,12 +145,11 @@ public final class LockCommand implements Callable<Integer> {
                 && !shell.settings().outputFormat().isJson();
     }
 
-    /** Releases the lock after its command has exited. A failed release does not change the exit code. */
-    private void release(byte[] key, KvLock lock) {
-        lock.close();
+    /** Fails if the release has found the lock lost. A failed release does not change the exit code. */
+    private void checkRelease(byte[] key, CompletableFuture<Boolean> released) {
         String subject = "The lock " + KeyTextCodec.formatForMessage(key);
         try {
-            if (!lock.released().join()) {
+            if (!released.join()) {
                 throw new UserException(
                         ExitCode.UNKNOWN_OUTCOME,
                         subject + " has expired, or was deleted or overwritten." + MAY_HAVE_RUN_UNLOCKED,

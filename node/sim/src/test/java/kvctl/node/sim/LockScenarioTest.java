@@ -31,8 +31,12 @@ class LockScenarioTest {
 
     /** A client of its own together with the lock that it has requested. */
     private record Contender(SimKvCluster.Client client, KvLock lock) {
-        /** Closes the lock on the client's event loop, because waiting would block the simulation. */
+        /**
+         * Closes the lock on the client's event loop, because waiting would block the simulation. A loss is reported
+         * through {@link KvLock#released}.
+         */
         void close() {
+            lock.released();
             client.transport().execute(lock::close);
         }
 
@@ -184,6 +188,23 @@ class LockScenarioTest {
         assertThat(await(waiter.lock().released())).isFalse();
         Throwable thrown = await(partitioned.lock().released().handle((ignored, failure) -> failure));
         assertThat(thrown).hasCauseInstanceOf(KvException.class);
+    }
+
+    @Test
+    void closeWithoutResponseThrowsOnlyIfLockMayHaveExpired() {
+        startCluster(1);
+        Contender expired = acquire(3_000);
+        expired.client().transport().partitionFromNodes(ALL_NODES);
+        Contender valid = acquire(600_000);
+        valid.client().transport().partitionFromNodes(ALL_NODES);
+
+        assertThat(closeAndGetFailure(expired)).hasCauseInstanceOf(KvException.class);
+        assertThat(closeAndGetFailure(valid)).isNull();
+    }
+
+    private Throwable closeAndGetFailure(Contender holder) {
+        return await(CompletableFuture.runAsync(holder.lock()::close, holder.client().transport()::execute)
+                .handle((ignored, failure) -> failure));
     }
 
     @Test
