@@ -10,10 +10,13 @@ import java.time.Duration;
 import java.util.List;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
+import kvctl.client.KvLock;
 import kvctl.client.RequestId;
 import kvctl.client.Result;
 import kvctl.client.Watch;
+import kvctl.protocol.Ack;
 import kvctl.protocol.KeyEvent;
+import kvctl.protocol.Op;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
 import kvctl.protocol.Txn.Condition;
@@ -80,6 +83,68 @@ class ClientOperationsTest {
         assertThat(client.get(key).ttl().orElseThrow()).isGreaterThan(HOUR.multipliedBy(2));
         assertThat(client.scan(new byte[] {-1})).extracting(Response.Row::value).containsExactly(key);
         assertThat(client.delete(key, last).done()).isTrue();
+    }
+
+    @Test
+    void deleteWithVersionOfMissingKeyDeletesNothing() {
+        long missing = client.getWithVersion("job").version();
+        long created = client.put("job", "new").version();
+        byte[] key = utf8Bytes("job");
+
+        for (KvClient view : List.of(client, client.with(Ack.LEADER))) {
+            assertThat(List.of(
+                            view.delete("job", missing),
+                            view.delete(key, missing),
+                            view.deleteAsync("job", missing).join(),
+                            view.deleteAsync(key, missing).join(),
+                            view.deleteAsync(key, missing, null).join()))
+                    .allMatch(result -> !result.done() && result.version() == created);
+        }
+        assertThat(client.get("job")).isEqualTo("new");
+    }
+
+    @Test
+    void genericWriteRefusesVersionThatWouldNotBeChecked() {
+        client.put("generic", "old");
+        byte[] key = utf8Bytes("generic");
+
+        for (Op op : List.of(Op.PUT, Op.APPEND, Op.DELETE)) {
+            assertThatThrownBy(() -> client.writeAsync(op, key, op == Op.DELETE ? 0 : 7, key, null))
+                    .isInstanceOf(IllegalArgumentException.class);
+        }
+        assertThat(client.get("generic")).isEqualTo("old");
+    }
+
+    @Test
+    void closingLostLockThrowsOnceAndKeepsTheNextHolder() {
+        KvLock lost = client.lock("lost", HOUR, HOUR);
+        client.delete("lost");
+        try (KvLock next = client.lock("lost", HOUR, HOUR)) {
+            // Only the release finds this loss, so the future could not have reported it.
+            assertThat(lost.lost()).isNotDone();
+
+            assertThatThrownBy(lost::close)
+                    .isInstanceOfSatisfying(
+                            KvException.class, e -> assertThat(e.code()).isEqualTo(KvException.Code.UNKNOWN))
+                    .hasMessageContaining("'lost' was lost");
+
+            lost.close();
+            assertThat(client.get("lost")).isEqualTo(next.holder());
+        }
+    }
+
+    @Test
+    void closingLostLockDoesNotThrowIfAFutureReportsTheLoss() {
+        KvLock first = client.lock("reported", HOUR, HOUR);
+        var released = first.released();
+        client.delete("reported");
+        first.close();
+        assertThat(released).isCompletedWithValue(false);
+
+        try (KvLock second = client.lock("reported", Duration.ofSeconds(2), HOUR)) {
+            client.delete("reported");
+            assertThat(second.lost()).succeedsWithin(Duration.ofMinutes(1));
+        }
     }
 
     @Test

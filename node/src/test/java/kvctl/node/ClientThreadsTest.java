@@ -283,6 +283,13 @@ class ClientThreadsTest {
                     .toList();
         }
 
+        private long createLongArgument(String methodName) {
+            if (methodName.equals("writeAsync")) {
+                return 0; // An append has no version.
+            }
+            return methodName.startsWith("cas") || methodName.startsWith("delete") ? version : 1;
+        }
+
         private Object[] createArguments(Method target, @Nullable RequestId id) {
             String name = target.getName();
             Iterator<String> texts = Arrays.asList(
@@ -296,7 +303,7 @@ class ClientThreadsTest {
                         case "String" -> texts.next();
                         case "byte[]" -> utf8Bytes(texts.next());
                         case "int" -> (Object) 1;
-                        case "long" -> (Object) (name.startsWith("cas") || name.startsWith("delete") ? version : 1L);
+                        case "long" -> (Object) createLongArgument(name);
                         case "boolean" -> (Object) true;
                         case "Boolean", "Reads", "Ack" -> null;
                         case "Duration" -> name.equals("poll") ? Duration.ofMillis(100) : LIMIT;

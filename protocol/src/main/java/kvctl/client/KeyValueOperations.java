@@ -25,6 +25,8 @@ public abstract sealed class KeyValueOperations permits KvClient {
     // The optional request id is a varargs parameter wherever the released API allows it. A plain overload such as
     // putAsync(byte[], byte[], Duration) would make the released call putAsync(key, value, null) ambiguous.
 
+    private static final long IMPOSSIBLE_VERSION = Long.MAX_VALUE;
+
     final CallSubmitter calls;
 
     KeyValueOperations(CallSubmitter calls) {
@@ -306,7 +308,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
     /**
      * Deletes a key if it has the expected version.
      *
-     * @param expectedVersion the version that the key must have, or 0 to delete the key unconditionally
+     * @param expectedVersion the version that the key must have, or 0, the version of a missing key, to delete nothing
      * @return a result whose {@link Result#done} says whether the key was deleted
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
@@ -318,7 +320,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
     /**
      * Deletes a key if it has the expected version.
      *
-     * @param expectedVersion the version that the key must have, or 0 to delete the key unconditionally
+     * @param expectedVersion the version that the key must have, or 0, the version of a missing key, to delete nothing
      * @return a result whose {@link Result#done} says whether the key was deleted
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
@@ -330,19 +332,19 @@ public abstract sealed class KeyValueOperations permits KvClient {
     /**
      * Deletes a key if it has the expected version, without blocking.
      *
-     * @param expectedVersion the version that the key must have, or 0 to delete the key unconditionally
+     * @param expectedVersion the version that the key must have, or 0, the version of a missing key, to delete nothing
      * @param id the request id of the write to retry; omit it for a new write
      * @return a future of a result whose {@link Result#done} says whether the key was deleted; it fails with a {@link
      *     KvException} if the request fails
      */
     public CompletableFuture<Result> deleteAsync(String key, long expectedVersion, RequestId... id) {
-        return calls.startWrite(Op.DELETE, Utf8.encode(key, "key"), expectedVersion, null, atMostOne(id));
+        return startConditionalDelete(Utf8.encode(key, "key"), expectedVersion, atMostOne(id));
     }
 
     /**
      * Deletes a key if it has the expected version, without blocking.
      *
-     * @param expectedVersion the version that the key must have, or 0 to delete the key unconditionally
+     * @param expectedVersion the version that the key must have, or 0, the version of a missing key, to delete nothing
      * @return a future of a result whose {@link Result#done} says whether the key was deleted; it fails with a {@link
      *     KvException} if the request fails
      */
@@ -353,13 +355,13 @@ public abstract sealed class KeyValueOperations permits KvClient {
     /**
      * Deletes a key if it has the expected version, without blocking.
      *
-     * @param expectedVersion the version that the key must have, or 0 to delete the key unconditionally
+     * @param expectedVersion the version that the key must have, or 0, the version of a missing key, to delete nothing
      * @param id the request id of the write to retry, or null for a new write
      * @return a future of a result whose {@link Result#done} says whether the key was deleted; it fails with a {@link
      *     KvException} if the request fails
      */
     public CompletableFuture<Result> deleteAsync(byte[] key, long expectedVersion, @Nullable RequestId id) {
-        return calls.startWrite(Op.DELETE, calls.defensiveCopy(key), expectedVersion, null, id);
+        return startConditionalDelete(calls.defensiveCopy(key), expectedVersion, id);
     }
 
     /**
@@ -558,17 +560,25 @@ public abstract sealed class KeyValueOperations permits KvClient {
     }
 
     /**
-     * Performs a put, append, delete or compare-and-set, without blocking. This form is for proxies and other programs
-     * that choose the operation at run time.
+     * Performs a put, append, conditional delete or compare-and-set, without blocking. This form is for proxies and
+     * other programs that choose the operation at run time.
      *
-     * @param expectedVersion the version condition of a delete or compare-and-set; ignored by put and append
+     * @param expectedVersion the version condition of a delete or compare-and-set; 0 for a put or append
      * @param value the value to write, or null for a delete
      * @param id the request id of the write to retry, or null for a new write
      * @return a future that fails with a {@link KvException} if the request fails
-     * @throws IllegalArgumentException if {@code op} is not a write operation
+     * @throws IllegalArgumentException if {@code op} is not a write operation, if a put or append has a version, or if
+     *     a delete has version 0, which could mean either "no condition" or "no key"
      */
     public CompletableFuture<Result> writeAsync(
             Op op, byte[] key, long expectedVersion, byte @Nullable [] value, @Nullable RequestId id) {
+        if (op == Op.DELETE && expectedVersion == 0) {
+            throw new IllegalArgumentException(
+                    "A delete with version 0 is ambiguous. To delete unconditionally, call deleteAsync(key, id).");
+        } else if ((op == Op.PUT || op == Op.APPEND) && expectedVersion != 0) {
+            throw new IllegalArgumentException(
+                    "The operation " + op.word() + " does not check a version. Pass 0, or use a compare-and-set or a transaction.");
+        }
         return calls.startWrite(op, calls.defensiveCopy(key), expectedVersion, calls.defensiveCopy(value), id);
     }
 
@@ -580,6 +590,14 @@ public abstract sealed class KeyValueOperations permits KvClient {
     @Deprecated
     public CompletableFuture<Result> readAsync(Op op, byte[] key) {
         return calls.startRead(op, calls.defensiveCopy(key));
+    }
+
+    /**
+     * Sends a delete with a version condition. In requests and in stored logs, version 0 means "no condition", so a
+     * version that no key has is sent instead. The response then still has the key's current version.
+     */
+    private CompletableFuture<Result> startConditionalDelete(byte[] key, long expectedVersion, @Nullable RequestId id) {
+        return calls.startWrite(Op.DELETE, key, expectedVersion == 0 ? IMPOSSIBLE_VERSION : expectedVersion, null, id);
     }
 
     private CompletableFuture<Result> startCasWithTtl(

@@ -155,7 +155,7 @@ class ClientArgumentsTest {
         assertThat(net.awaitResult(client.appendAsync(KEY, KEY, null)).done()).isTrue();
         assertThat(net.awaitResult(client.deleteAsync(KEY, null)).done()).isTrue();
         assertThat(net.awaitResult(client.deleteAsync(KEY, 0, null)).done()).isFalse();
-        assertThat(net.awaitResult(client.writeAsync(Op.DELETE, KEY, 0, null, null))
+        assertThat(net.awaitResult(client.writeAsync(Op.DELETE, KEY, 1, null, null))
                         .done())
                 .isFalse();
         assertThat(client.txnAsync(Txn.of(), null)).isCompletedExceptionally();

@@ -159,15 +159,15 @@ final class ShardedCommandRunner extends SimulatedCommandRunner {
 
     private CompletableFuture<CommandResult> write(
             KvClient client, Op op, List<String> operands, ResponseFormatter formatter) {
-        byte[] value = op.hasValue() ? Bytes.fromText(operands.get(1)) : null;
-        return client.writeAsync(op, Bytes.fromText(operands.get(0)), 0, value, null)
+        return client.writeAsync(op, Bytes.fromText(operands.get(0)), 0, Bytes.fromText(operands.get(1)), null)
                 .thenApply(result -> formatter.format(result, ""));
     }
 
     private CompletableFuture<CommandResult> delete(
             KvClient client, CommandArguments args, CommandOutput output, ResponseFormatter formatter) {
         if (!args.takeFlag("--prefix")) {
-            return write(client, Op.DELETE, List.of(args.operand("a key")), formatter);
+            return client.deleteAsync(Bytes.fromText(args.operand("a key")))
+                    .thenApply(result -> formatter.format(result, ""));
         }
         args.takeFlag("--yes");
         return workloads.deletePrefix(args.operand("a prefix"), output).thenApply(ShardedCommandRunner::succeedWith);
