@@ -104,9 +104,7 @@ public final class ScanCommand implements Callable<Integer> {
                     if (remaining-- == 0) {
                         nextKey = row.key();
                     } else {
-                        rows.writeRow(selectOutputFields(
-                                        row.key(), row.version(), Column.ttlCellValue(row.ttlMs()), row.value())
-                                .toArray());
+                        writeRow(rows, row);
                     }
                 }
             }
@@ -133,6 +131,16 @@ public final class ScanCommand implements Callable<Integer> {
                     (shard == null ? "" : " --shard " + shard) + (keysOnly ? " --keys-only" : ""));
         }
         return 0;
+    }
+
+    private void writeRow(RowWriter rows, Response.Row row) {
+        Object[] cells = selectOutputFields(row.key(), row.version(), Column.ttlCellValue(row.ttlMs()), row.value())
+                .toArray();
+        if (keysOnly || TtlCommand.showsTtlColumn(shell)) {
+            rows.writeRow(cells);
+        } else {
+            rows.writeRowWithTtlCell(row.ttlMs(), cells);
+        }
     }
 
     /** Prints the command that continues a list at {@code nextKey}. Each of the options has a leading space. */

@@ -28,23 +28,25 @@ final class ConfigFormatDetector {
 
     /**
      * Matches values that are typical of configuration files: single quotes, an inline comment, a properties escape, a
-     * line continuation, or text that the table reader would decode.
+     * line continuation, or an escape in double quotes.
      */
     private static final Pattern CONFIG_VALUE =
-            Pattern.compile("^'.*'$|\\h#|\\\\([:=]|u\\p{XDigit}{4})|(^|\\h)\\\\$|^base64:|^\".*\\\\[nrt\"]");
+            Pattern.compile("^'.*'$|\\h#|\\\\([:=]|u\\p{XDigit}{4})|(^|\\h)\\\\$|^\".*\\\\[nrt\"]");
 
     private ConfigFormatDetector() {}
 
     /** Returns a reader for the input if it is a {@code .env} or {@code .properties} file, and null otherwise. */
-    static @Nullable EntryReader openReader(
-            ImportLexer text, FormatDetector.FormatOptions options, Set<String> warnings) throws IOException {
+    static @Nullable EntryReader openReader(ImportLexer text, FormatDetector.FormatOptions options) throws IOException {
         if (options.isFormatNamed("env")) {
-            return new EnvEntryReader(text, false, warnings);
+            return new EnvEntryReader(text, false, options.overrides());
         } else if (options.isPropertiesFormat()) {
             if (options.format() == null && options.separator() != null) {
-                warnings.add(
-                        "Because of its name, the file was read in the properties format, where a key ends at the first "
-                                + "=, : or space. To split lines only at the separator, add --format csv.");
+                throw text.syntaxError(
+                        text.position(),
+                        "Is this a table, or does its name mean the properties format, where a key ends at the first =, :"
+                                + " or space?",
+                        "--format csv splits lines only at the separator; for the properties format, leave out"
+                                + " --separator");
             }
             boolean isTable = options.isAutoDetect()
                     && TABLE_HEADER.matcher(text.peekRestOfLine()).matches();
@@ -59,7 +61,7 @@ final class ConfigFormatDetector {
                 .orElse("");
         if (options.fileNameMatches(".*[.]env|[.]env[.].*|[.]envrc")
                 && first.matches("(?s)|\\h*export\\h.*|[^\t,;=]*=.*")) {
-            return new EnvEntryReader(text, false, warnings);
+            return new EnvEntryReader(text, false, options.overrides());
         }
         Matcher assignment = ASSIGNMENT.matcher(first);
         if (!assignment.matches() || first.matches("(?i)sep=.") || options.fileNameMatches(".*[.](csv|tsv|tab)")) {
@@ -70,7 +72,7 @@ final class ConfigFormatDetector {
             rejectAmbiguousEquals(text, assignment, lines.indexOf(first));
         }
         return hasConfigSyntax || options.isAutoDetect() && !isTableRow(text, assignment)
-                ? new EnvEntryReader(text, true, warnings)
+                ? new EnvEntryReader(text, true, options.overrides())
                 : null;
     }
 

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.text.Bytes;
 import kvctl.text.SourceReader;
 import org.jspecify.annotations.Nullable;
@@ -32,14 +33,29 @@ final class CsvEntryReader implements EntryReader {
      *     rejected
      */
     record Dialect(
-            char separator, boolean usesBackslashEscapes, boolean isPadded, boolean hasBorders, boolean isExplicit) {}
+            char separator,
+            boolean usesBackslashEscapes,
+            boolean isPadded,
+            boolean hasBorders,
+            boolean isExplicit,
+            Base64Cells base64Cells) {}
+
+    /** The meaning of a cell that begins with {@code base64:}. */
+    enum Base64Cells {
+        /** The table is kvctl's own CSV, in which such a cell holds encoded bytes. */
+        ENCODED,
+        TEXT,
+        /** The table has some of the columns of kvctl's own CSV, so such a cell is refused. */
+        AMBIGUOUS
+    }
 
     /**
      * The zero-based indexes of the key, value and TTL columns of a table, and its number of columns.
      *
      * @param ttl the index of the TTL column, or -1 if there is none
+     * @param unnamed the indexes of the columns whose cells must be empty, because they have no name
      */
-    record ColumnLayout(int key, int value, int ttl, int count) {}
+    record ColumnLayout(int key, int value, int ttl, int count, List<Integer> unnamed) {}
 
     CsvEntryReader(ImportLexer text, Dialect dialect, ColumnLayout columns, FormulaUnescaper escapes) {
         this.text = text;
@@ -61,11 +77,17 @@ final class CsvEntryReader implements EntryReader {
                 continue;
             }
             List<String> cells = readRow();
+            text.rejectTruncatedExport();
             if (cells.stream().allMatch(String::isBlank)) {
                 continue; // Spreadsheets often write rows that contain only empty cells.
             }
             String ttl = extractTtl(cells);
             checkCellCount(start, cells);
+            for (int column : columns.unnamed()) {
+                if (column < cells.size() && !cells.get(column).isBlank()) {
+                    ImportOverrides.NONE.requireIgnored(text, start, "column", List.of(""));
+                }
+            }
             return ImportEntry.createValidated(
                     text,
                     start,
@@ -84,8 +106,8 @@ final class CsvEntryReader implements EntryReader {
             return columns.ttl() < cells.size() ? cells.get(columns.ttl()).strip() : "";
         }
         boolean hasCell = cells.size() == columns.count() + 1
-                && cells.get(columns.count()).startsWith(ImportEntry.TTL_CELL_PREFIX);
-        return hasCell ? cells.remove(columns.count()).substring(ImportEntry.TTL_CELL_PREFIX.length()) : "";
+                && cells.get(columns.count()).startsWith(RowWriter.TTL_CELL_PREFIX);
+        return hasCell ? cells.remove(columns.count()).substring(RowWriter.TTL_CELL_PREFIX.length()) : "";
     }
 
     /** Returns whether the line is a table border, such as {@code |---|---|}, and not a row of cells. */
@@ -272,8 +294,16 @@ final class CsvEntryReader implements EntryReader {
     }
 
     private byte[] decodeCell(SourceReader.Position start, String cell) {
-        if (dialect.usesBackslashEscapes() || !cell.startsWith(BASE64_PREFIX)) {
+        if (dialect.usesBackslashEscapes()
+                || dialect.base64Cells() == Base64Cells.TEXT
+                || !cell.startsWith(BASE64_PREFIX)) {
             return toBytes(cell);
+        }
+        if (dialect.base64Cells() == Base64Cells.AMBIGUOUS) {
+            throw text.syntaxError(
+                    start,
+                    "Is 'base64:' part of the text, or does it mark binary data, as in kvctl's own CSV?",
+                    "--format csv decodes it; if it is text, name the columns in a header and add --ignore version");
         }
         return decodeBase64(text, start, cell.substring(BASE64_PREFIX.length()));
     }

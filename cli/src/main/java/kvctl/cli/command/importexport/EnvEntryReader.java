@@ -1,7 +1,6 @@
 package kvctl.cli.command.importexport;
 
 import java.io.IOException;
-import java.util.Set;
 import java.util.regex.Pattern;
 import kvctl.text.Bytes;
 import kvctl.text.SourceReader;
@@ -9,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a {@code .env} file: lines of {@code [export] NAME=value} with comments and quotes. The format has no specification, so this class
- * accepts what the common dotenv libraries agree on and rejects most of the rest. Variables are not expanded.
+ * accepts what the common dotenv libraries agree on and rejects most of the rest. Variables cannot be expanded, so they are rejected too.
  *
  * <p>If the format was only guessed from the content, the text may be a properties file instead. Syntax that differs between the two
  * formats is then rejected, until a line shows that the text is a {@code .env} file.
@@ -28,14 +27,13 @@ final class EnvEntryReader implements EntryReader {
     private static final String QUOTE_HINT = "put the value in single quotes to store it as it is";
 
     private final ImportLexer text;
-    private final Set<String> warnings;
+    private final ImportOverrides overrides;
     private boolean isGuessed;
-    private boolean hasWarnedOfVariables;
 
-    EnvEntryReader(ImportLexer text, boolean isGuessed, Set<String> warnings) {
+    EnvEntryReader(ImportLexer text, boolean isGuessed, ImportOverrides overrides) {
         this.text = text;
         this.isGuessed = isGuessed;
-        this.warnings = warnings;
+        this.overrides = overrides;
     }
 
     @Override
@@ -147,7 +145,7 @@ final class EnvEntryReader implements EntryReader {
             throw text.syntaxError(
                     start, "Are the quotes part of the value?", "only ' and \" quote a value; " + QUOTE_HINT);
         }
-        warnAboutUnexpandedVariables(start, value);
+        rejectVariables(start, value);
         return value;
     }
 
@@ -183,6 +181,9 @@ final class EnvEntryReader implements EntryReader {
             } else if (quote == '"' && text.peek() == '\\') {
                 readEscape(value, start);
             } else {
+                if (quote == '"' && text.peek() == '$') {
+                    rejectVariables(text.position(), "$" + (char) text.peek(1));
+                }
                 text.appendToCell(value, text.next(), start);
             }
         }
@@ -195,9 +196,6 @@ final class EnvEntryReader implements EntryReader {
                     "put the whole value in double quotes, and write \\\" for a double quote inside it");
         }
         text.readRestOfLine();
-        if (quote == '"') {
-            warnAboutUnexpandedVariables(start, value);
-        }
         return value.toString();
     }
 
@@ -215,10 +213,12 @@ final class EnvEntryReader implements EntryReader {
         }
     }
 
-    private void warnAboutUnexpandedVariables(SourceReader.Position start, CharSequence value) {
-        if (!hasWarnedOfVariables && VARIABLE.matcher(value).find()) {
-            hasWarnedOfVariables = true;
-            warnings.add("The $ in line " + start.line() + " was kept: variables are not expanded.");
+    private void rejectVariables(SourceReader.Position start, String value) {
+        if (!overrides.keepsVariables() && VARIABLE.matcher(value).find()) {
+            throw text.syntaxError(
+                    start,
+                    "Does the $ begin a variable? Variables are not expanded.",
+                    QUOTE_HINT + "; --keep-variables stores all variables as text");
         }
     }
 }

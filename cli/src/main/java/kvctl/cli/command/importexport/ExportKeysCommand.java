@@ -3,24 +3,27 @@ package kvctl.cli.command.importexport;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.Deque;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import kvctl.cli.core.options.ReadOptions;
+import kvctl.cli.core.options.ResultFiles;
 import kvctl.cli.core.output.AtomicOutputStream;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.OutputFormat;
-import kvctl.cli.core.output.OutputOptions;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
-import kvctl.client.Scan;
-import kvctl.protocol.Response;
+import kvctl.client.Reads;
+import kvctl.protocol.Shards;
+import kvctl.protocol.SymbolicLinks;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
@@ -37,7 +40,8 @@ import picocli.CommandLine.Parameters;
         header = "Write keys and values in a format 'import' can read.",
         description = "%nWrites all keys, or those with a prefix, in order, to standard output or a file. The"
                 + " format is TSV, unless -o or the file extension selects json, ndjson or csv. Each shard"
-                + " is read linearizably; different shards may be read at different moments. The remaining"
+                + " is read as it was at one moment, so no transaction is split; different shards may be read at"
+                + " different moments. The remaining"
                 + " TTL of a key is written as ttl_ms, in milliseconds.",
         footer = {
             "  Save all keys to a file:",
@@ -51,22 +55,15 @@ public final class ExportKeysCommand implements Callable<Integer> {
     /** Matches a PREFIX argument that looks like a file name, which suggests that the user meant {@code --out}. */
     private static final String FILE_NAME_REGEX = "-|(~|[.]{1,2})?/.*|.*[.][A-Za-z][A-Za-z0-9]{1,7}";
 
-    private static final long RESTART_NEEDED = -1;
+    /** Matches the start of an export in any format that has a header or a schema. */
+    private static final String EXPORT_START_REGEX =
+            "(key[\t,]version[\t,]value|\\{\"schema\":\"kvctl/scan/1\")";
 
-    /**
-     * Determines how an export writes TTLs. A table without TTLs must have the same columns as in earlier releases, but
-     * its header is written before it is known whether any key has a TTL.
-     */
-    private enum TtlOutputMode {
-        COLUMN,
-        /**
-         * Appends an extra {@code ttl_ms=} cell to each row that has a TTL. Used when the output cannot be rewritten or
-         * has no header.
-         */
-        EXTRA_CELL,
-        /** Aborts the export at the first key with a TTL, so that the export can be restarted with a TTL column. */
-        RESTART_ON_TTL
-    }
+    /** Matches the start of an export in CSV or TSV without a header, which is a key and a version. */
+    private static final String FIRST_ROW_REGEX = "([^\t\n]++\t[0-9]++\t|((\"[^\"]*+\")++|[^,\n]++),[0-9]++,)";
+
+    /** A node holds eight snapshots open, which leaves enough for a backup. */
+    private static final int MAX_CONCURRENT_SHARDS = 4;
 
     private final Shell shell;
 
@@ -79,7 +76,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
     @Option(
             names = "--out",
             paramLabel = "FILE",
-            description = "Write to this file. An existing file is replaced when the new one is complete.")
+            description = "Write to this file. An earlier export is replaced when the new one is complete; any other file is kept.")
     private @Nullable String out;
 
     @Option(names = "--read", paramLabel = "LEVEL", description = ReadOptions.LEVEL_DESCRIPTION)
@@ -102,15 +99,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
             throw UserException.usage(
                     "'import' can't read tables.", "choose -o tsv, csv, json or ndjson; kvctl scan shows a table");
         }
-        OutputOptions output = shell.settings().output();
-        boolean isJson = output.format().isJson();
-        boolean canRestart = out != null && output.header() && !AtomicOutputStream.isWrittenInPlace(Path.of(out));
-        TtlOutputMode ttlMode =
-                isJson ? TtlOutputMode.COLUMN : canRestart ? TtlOutputMode.RESTART_ON_TTL : TtlOutputMode.EXTRA_CELL;
-        long keys = out == null ? writeRows(ttlMode) : exportToFile(ttlMode);
-        if (keys == RESTART_NEEDED) {
-            keys = exportToFile(TtlOutputMode.COLUMN);
-        }
+        long keys = out == null ? exportKeys(temporaryDirectory(), false) : exportToFile(Path.of(out));
         if (out != null) {
             shell.output().printInfo(String.format("%,d %s written to %s.", keys, Words.pluralize(keys, "key"), out));
         }
@@ -133,20 +122,28 @@ public final class ExportKeysCommand implements Callable<Integer> {
         return OutputFormat.TSV;
     }
 
-    private long exportToFile(TtlOutputMode ttlMode) {
+    private Path temporaryDirectory() {
+        String configured = shell.console().env().getOrDefault("TMPDIR", "");
+        return Path.of(configured.isEmpty() ? System.getProperty("java.io.tmpdir") : configured);
+    }
+
+    private long exportToFile(Path path) {
         Console console = shell.console();
-        try (AtomicOutputStream file = AtomicOutputStream.open(Path.of(out))) {
+        boolean isInPlace = AtomicOutputStream.isWrittenInPlace(path);
+        try (AtomicOutputStream file = AtomicOutputStream.open(path)) {
+            requireReplaceable(path);
+            Path spoolDirectory = isInPlace
+                    ? temporaryDirectory()
+                    : SymbolicLinks.resolve(path).toAbsolutePath().getParent();
             Console.OutputDestination previousTarget =
                     console.redirectOutput(new Console.OutputDestination(new BufferedOutputStream(file), false));
             long keys;
             try {
-                keys = writeRows(ttlMode);
+                keys = exportKeys(spoolDirectory, !isInPlace && shell.settings().output().header());
             } finally {
                 console.restoreOutput(previousTarget);
             }
-            if (keys != RESTART_NEEDED) {
-                file.commit();
-            }
+            file.commit();
             return keys;
         } catch (IOException e) {
             throw new UserException(
@@ -155,50 +152,90 @@ public final class ExportKeysCommand implements Callable<Integer> {
     }
 
     /**
-     * Writes all matching keys and returns their number, or {@code RESTART_NEEDED} if the export must be repeated with
-     * a TTL column. Nothing is written before the first page arrives, and the output is closed only after the last
-     * page, so that a partial result does not look complete.
+     * Fails unless the file is missing, empty or an export. Other tables may look like an export without a header, so
+     * only another export without a header replaces one.
      */
-    private long writeRows(TtlOutputMode ttlMode) {
+    private void requireReplaceable(Path path) {
+        boolean hasHeader = shell.settings().output().header();
+        if (!ResultFiles.isReplaceable(path, EXPORT_START_REGEX + (hasHeader ? "" : "|" + FIRST_ROW_REGEX))) {
+            throw UserException.usage(
+                    out + " exists and is not an export, so it was not replaced.",
+                    "choose another name, or delete the file first");
+        }
+    }
+
+    /**
+     * Writes all matching keys and returns their number. Nothing is written before all shards have been read.
+     *
+     * @param allowsTtlColumn whether CSV and TSV get a TTL column if a key has a TTL, instead of extra cells
+     */
+    private long exportKeys(Path spoolDirectory, boolean allowsTtlColumn) {
         ClusterConnection connection = shell.keyValueConnection();
-        Scan scan = connection.scan(
-                Bytes.fromText(prefix), new byte[0], Long.MAX_VALUE, ReadOptions.resolveReadMode(shell, level, node));
-        List<Response.Row> page = connection.await(scan.next());
+        try (RowSpool spool = new RowSpool(spoolDirectory)) {
+            readShards(connection, spool);
+            long keys = spool.rowCount();
+            writeRows(spool, shell.settings().outputFormat().isJson() || allowsTtlColumn && spool.hasTtls());
+            connection.missingKeys().printHintIfScanEmpty(keys, prefix);
+            return keys;
+        } catch (IOException e) {
+            shell.cancellation().throwIfCancelled();
+            throw new UserException(
+                    ExitCode.OUTPUT,
+                    "Cannot write a temporary file in " + spoolDirectory + ": " + FileErrorMessages.reason(e) + ".",
+                    out == null ? "name another directory in TMPDIR, or write a file with --out" : null,
+                    e);
+        }
+    }
+
+    private void readShards(ClusterConnection connection, RowSpool spool) throws IOException {
+        Reads reads = ReadOptions.resolveReadMode(shell, level, node);
+        byte[] prefixBytes = Bytes.fromText(prefix);
+        int shardCount = connection.fetchShardMapOrCached().shardGroups().length;
+        long lifetimeId = lifetimeId(connection);
+        int onlyShard = Shards.forPrefix(prefixBytes, shardCount);
+        int nextShard = Math.max(0, onlyShard);
+        int endShard = onlyShard < 0 ? shardCount : onlyShard + 1;
+        Deque<ShardReader> readers = new ArrayDeque<>();
+        try (KeyProgress progress = new KeyProgress(shell, "exported")) {
+            while (nextShard < endShard || !readers.isEmpty()) {
+                while (nextShard < endShard && readers.size() < MAX_CONCURRENT_SHARDS) {
+                    readers.add(new ShardReader(connection, spool, nextShard++, prefixBytes, reads));
+                }
+                ShardReader reader = readers.remove();
+                if (reader.advance()) {
+                    readers.add(reader);
+                }
+                // A pipe may end on the same terminal, where the redrawn line would erase the other program's output.
+                if (out != null) {
+                    progress.updateOnTerminal(spool.rowCount(), KeyProgress.UNKNOWN_TOTAL);
+                }
+            }
+        }
+        if (lifetimeId != 0 && lifetimeId != lifetimeId(connection)) {
+            throw new UserException(
+                    ExitCode.CONFLICT, "Another cluster with the same name replaced this one during the export.", null);
+        }
+    }
+
+    private static long lifetimeId(ClusterConnection connection) {
+        return connection.sendAndAwait(
+                client -> CompletableFuture.completedFuture(client.admin().lifetimeId()));
+    }
+
+    /** Writes the rows. The output is closed only after the last one, so that a partial result does not look complete. */
+    private void writeRows(RowSpool spool, boolean hasTtlColumn) throws IOException {
         Column[] columns = {
             Column.ofKeyOrValue("key"), Column.ofInteger("version"), Column.ofKeyOrValue("value"), Column.TTL
         };
-        RowWriter rows =
-                shell.output().openRowWriter("scan", Arrays.copyOf(columns, ttlMode == TtlOutputMode.COLUMN ? 4 : 3));
-        long keys = 0;
-        try (KeyProgress progress = new KeyProgress(shell, "exported")) {
-            while (!page.isEmpty()) {
-                if (ttlMode == TtlOutputMode.RESTART_ON_TTL && Response.Row.anyEnds(page)) {
-                    return RESTART_NEEDED;
-                }
-                // The nodes read the next page while this one is formatted.
-                CompletableFuture<List<Response.Row>> nextPage = scan.next();
-                page.forEach(row -> writeRow(rows, row, ttlMode));
-                keys += page.size();
-                // A pipe may end on the same terminal, where the redrawn line would erase the other program's output.
-                if (out != null) {
-                    progress.updateOnTerminal(keys, KeyProgress.UNKNOWN_TOTAL);
-                }
-                page = connection.await(nextPage);
+        RowWriter rows = shell.output().openRowWriter("scan", Arrays.copyOf(columns, hasTtlColumn ? 4 : 3));
+        spool.drainInKeyOrder(row -> {
+            shell.cancellation().throwIfCancelled();
+            if (hasTtlColumn) {
+                rows.writeRow(row.key(), row.version(), row.value(), Column.ttlCellValue(row.ttlMs()));
+            } else {
+                rows.writeRowWithTtlCell(row.ttlMs(), row.key(), row.version(), row.value());
             }
-        }
+        });
         rows.close();
-        connection.missingKeys().printHintIfScanEmpty(keys, prefix);
-        return keys;
-    }
-
-    private static void writeRow(RowWriter rows, Response.Row row, TtlOutputMode ttlMode) {
-        if (ttlMode == TtlOutputMode.COLUMN) {
-            rows.writeRow(row.key(), row.version(), row.value(), Column.ttlCellValue(row.ttlMs()));
-        } else if (row.ttlMs() == 0) {
-            rows.writeRow(row.key(), row.version(), row.value());
-        } else {
-            rows.writeRowWithExtraCells(
-                    row.key(), row.version(), row.value(), ImportEntry.TTL_CELL_PREFIX + row.ttlMs());
-        }
     }
 }

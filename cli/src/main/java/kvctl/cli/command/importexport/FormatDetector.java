@@ -3,9 +3,12 @@ package kvctl.cli.command.importexport;
 import java.io.File;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.stream.IntStream;
+import kvctl.cli.command.importexport.CsvEntryReader.Base64Cells;
 import kvctl.text.SourceReader;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +23,8 @@ final class FormatDetector {
 
     static final String KEY_COLUMN = "key";
     static final String VALUE_COLUMN = "value";
+    private static final String VERSION_COLUMN = "version";
+    private static final List<String> EXPORT_COLUMNS = List.of(KEY_COLUMN, VERSION_COLUMN, VALUE_COLUMN);
     private static final String CSV_SEPARATORS = ",;|";
 
     private final ImportLexer text;
@@ -27,8 +32,7 @@ final class FormatDetector {
     private final Set<String> warnings;
 
     /**
-     * The user's input that affects format detection: {@code --format}, {@code --separator}, {@code --header} and
-     * the file name.
+     * The user's input that affects how a file is read: the options and the file name.
      *
      * @param format one of {@link #FORMATS}, or null if the option was not given
      * @param separator the cell separator, or null if the option was not given
@@ -39,7 +43,8 @@ final class FormatDetector {
             @Nullable String format,
             @Nullable Character separator,
             @Nullable Boolean hasHeader,
-            String file) {
+            String file,
+            ImportOverrides overrides) {
         /**
          * Validates and normalizes the values of {@code --format} and {@code --separator}.
          *
@@ -53,7 +58,7 @@ final class FormatDetector {
                         "'" + format + "' is not one of " + String.join(", ", FORMATS) + ".", "kvctl help import");
             }
             if (separator == null) {
-                return new FormatOptions(formatName, null, null, file);
+                return new FormatOptions(formatName, null, null, file, ImportOverrides.NONE);
             }
             String normalized = separator.equalsIgnoreCase("tab") || separator.equals("\\t") ? "\t" : separator;
             if (normalized.length() != 1 || "\"\r\n".contains(normalized)) {
@@ -65,7 +70,7 @@ final class FormatDetector {
                 throw UserException.usage(
                         "--separator works with tables that use quotes, not with --format " + formatName + ".", null);
             }
-            return new FormatOptions(formatName, normalized.charAt(0), null, file);
+            return new FormatOptions(formatName, normalized.charAt(0), null, file, ImportOverrides.NONE);
         }
 
         /** Returns these options with the value of {@code --header}, which is null if the option was not given. */
@@ -73,7 +78,11 @@ final class FormatDetector {
             if (answer != null && !answer.matches("yes|no")) {
                 throw UserException.usage("--header must be yes or no, not '" + answer + "'.", null);
             }
-            return answer == null ? this : new FormatOptions(format, separator, answer.equals("yes"), file);
+            return answer == null ? this : new FormatOptions(format, separator, answer.equals("yes"), file, overrides);
+        }
+
+        FormatOptions withOverrides(ImportOverrides newOverrides) {
+            return new FormatOptions(format, separator, hasHeader, file, newOverrides);
         }
 
         boolean isHeaderConfirmed() {
@@ -155,8 +164,8 @@ final class FormatDetector {
         }
         EntryReader entries =
                 options.isFormatNamed("json") || options.isAutoDetect() && (hasJsonFileName() || looksLikeJson())
-                        ? new JsonEntryReader(text, warnings)
-                        : ConfigFormatDetector.openReader(text, options, warnings);
+                        ? new JsonEntryReader(text, options.overrides(), warnings)
+                        : ConfigFormatDetector.openReader(text, options);
         if (entries != null && options.isHeaderConfirmed()) {
             throw UserException.usage(
                     "--header works only with tables and lines.", "if the file is a table, add --format csv");
@@ -255,13 +264,12 @@ final class FormatDetector {
 
     private EntryReader openTableWithHeader(String first, char separator, List<String> names) throws IOException {
         SourceReader.Position start = text.position();
-        for (String name : List.of(KEY_COLUMN, VALUE_COLUMN)) {
+        for (String name : List.of(KEY_COLUMN, VALUE_COLUMN, ImportEntry.TTL_FIELD)) {
             if (names.indexOf(name) != names.lastIndexOf(name)) {
                 throw text.syntaxError(start, "The header has two columns '" + name + "'.", null);
             }
         }
         text.readRestOfLine();
-        FormulaUnescaper escapes = createFormulaUnescaper(separator, names.contains("version"), text.peek() == '\r');
         // CRLF suggests that a spreadsheet saved the TSV file again, and spreadsheets add quotes to text.
         boolean isResaved = separator == '\t' && text.peek() == '\r';
         if (separator == ' ' && options.isAutoDetect()) {
@@ -278,14 +286,8 @@ final class FormatDetector {
         text.skipEmptyLinesAndCodeFences();
         boolean hasBorders =
                 separator == '|' && options.format() == null && CsvEntryReader.isBorderLine(text.peekRestOfLine());
-        for (String name : names) {
-            if (!name.equals(KEY_COLUMN)
-                    && !name.equals(VALUE_COLUMN)
-                    && !name.equals(ImportEntry.TTL_FIELD)
-                    && !JsonEntryReader.KVCTL_METADATA_FIELDS.contains(name)) {
-                warnings.add("Only key and value were read, not '" + name + "'.");
-            }
-        }
+        CsvEntryReader.ColumnLayout columns = createLayout(start, names);
+        boolean hasVersions = names.contains(VERSION_COLUMN) && !options.overrides().isIgnored(VERSION_COLUMN);
         String exportHeader = "key" + separator + "version" + separator + "value";
         boolean isExportHeader =
                 first.equals(exportHeader) || first.equals(exportHeader + separator + ImportEntry.TTL_FIELD);
@@ -298,48 +300,84 @@ final class FormatDetector {
                 options.isFormatNamed("tsv") || options.isAutoDetect() && isExportHeader && separator == '\t',
                 hasBorders || detectCellPadding(first, separator),
                 hasBorders,
-                isExplicit);
-        return new CsvEntryReader(
-                text,
-                dialect,
-                new CsvEntryReader.ColumnLayout(
-                        names.indexOf(KEY_COLUMN),
-                        names.indexOf(VALUE_COLUMN),
-                        names.indexOf(ImportEntry.TTL_FIELD),
-                        names.size()),
-                escapes);
+                isExplicit,
+                chooseBase64Cells(hasVersions, separator != '\t' && Collections.indexOfSubList(names, EXPORT_COLUMNS) == 0));
+        return new CsvEntryReader(text, dialect, columns, createFormulaUnescaper(separator, hasVersions));
+    }
+
+    /**
+     * Returns the layout of a table with a header. Fails if a named column would be lost. A column without a name is
+     * often only the result of a trailing separator, so it is refused at its first cell that is not empty.
+     */
+    private CsvEntryReader.ColumnLayout createLayout(SourceReader.Position start, List<String> names) {
+        List<String> unknown = names.stream()
+                .filter(name -> !name.isEmpty() && !EXPORT_COLUMNS.contains(name) && !name.equals(ImportEntry.TTL_FIELD))
+                .toList();
+        options.overrides().requireIgnored(text, start, "column", unknown);
+        List<Integer> unnamed = IntStream.range(0, names.size())
+                .filter(i -> names.get(i).isEmpty() && !options.overrides().isIgnored(""))
+                .boxed()
+                .toList();
+        return new CsvEntryReader.ColumnLayout(
+                names.indexOf(KEY_COLUMN),
+                names.indexOf(VALUE_COLUMN),
+                names.indexOf(ImportEntry.TTL_FIELD),
+                names.size(),
+                unnamed);
+    }
+
+    /**
+     * Decides what the prefix {@code base64:} means. Only kvctl's own CSV uses it for binary data.
+     *
+     * @param hasExportColumns whether the table is CSV whose header begins with the columns of an export
+     */
+    private Base64Cells chooseBase64Cells(boolean hasVersions, boolean hasExportColumns) {
+        if (hasVersions && hasExportColumns || options.isFormatNamed("csv") && options.separator() == null) {
+            return Base64Cells.ENCODED;
+        }
+        return hasVersions ? Base64Cells.AMBIGUOUS : Base64Cells.TEXT;
     }
 
     /**
      * Decides whether leading apostrophes in cells are escapes that stop a spreadsheet from evaluating a formula. The
-     * decision relies on the CSV that kvctl exports always having a version column, commas and LF line endings.
+     * decision relies on the CSV that kvctl exports always having a version column and commas.
      */
-    private FormulaUnescaper createFormulaUnescaper(char separator, boolean hasVersions, boolean hasCarriageReturn) {
+    private FormulaUnescaper createFormulaUnescaper(char separator, boolean hasVersions) {
         FormulaUnescaper.CsvProducer origin;
         if (!hasVersions || separator != ',' && separator != ';') {
             origin = FormulaUnescaper.CsvProducer.FOREIGN;
         } else if (separator == ';' || options.separator() != null) {
             origin = FormulaUnescaper.CsvProducer.SPREADSHEET;
         } else {
-            origin = hasCarriageReturn && options.isAutoDetect()
-                    ? FormulaUnescaper.CsvProducer.UNKNOWN
-                    : FormulaUnescaper.CsvProducer.KVCTL;
+            origin = options.isAutoDetect() ? FormulaUnescaper.CsvProducer.UNKNOWN : FormulaUnescaper.CsvProducer.KVCTL;
         }
-        return new FormulaUnescaper(text, origin, warnings);
+        return new FormulaUnescaper(text, origin);
     }
 
     /** Opens a table that has no header, or a header that does not name the columns key and value. */
     private EntryReader openTableWithUnnamedColumns(String first, char separator) throws IOException {
         CsvEntryReader.ColumnLayout columns =
                 new UnnamedColumnDetector(text, options, separator).detectLayout(warnings);
+        boolean isPadded = detectCellPadding(first, separator);
+        if (isPadded && !options.isHeaderConfirmed() && CSV_SEPARATORS.indexOf(separator) >= 0) {
+            throw text.syntaxError(
+                    text.position(),
+                    "Are the spaces around the cells part of the text?",
+                    "if so, add --format csv --separator '" + separator + "'; if not, add a first line with a space: key"
+                            + separator + " value");
+        }
+        boolean hasVersions = columns.count() == EXPORT_COLUMNS.size();
+        if (hasVersions) {
+            text.markAsExport();
+        }
         var dialect = new CsvEntryReader.Dialect(
                 separator,
                 options.isFormatNamed("tsv"),
-                detectCellPadding(first, separator),
+                isPadded,
                 false,
-                !options.isAutoDetect());
-        return new CsvEntryReader(
-                text, dialect, columns, createFormulaUnescaper(separator, columns.count() == 3, false));
+                !options.isAutoDetect(),
+                chooseBase64Cells(hasVersions, false));
+        return new CsvEntryReader(text, dialect, columns, createFormulaUnescaper(separator, hasVersions));
     }
 
     /**

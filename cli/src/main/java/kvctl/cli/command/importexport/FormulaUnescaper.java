@@ -1,6 +1,5 @@
 package kvctl.cli.command.importexport;
 
-import java.util.Set;
 import kvctl.cli.core.output.CsvFormulaEscaping;
 import kvctl.text.SourceReader;
 
@@ -29,13 +28,10 @@ final class FormulaUnescaper {
 
     private final ImportLexer text;
     private final CsvProducer origin;
-    private final Set<String> warnings;
-    private boolean hasWarned;
 
-    FormulaUnescaper(ImportLexer text, CsvProducer origin, Set<String> warnings) {
+    FormulaUnescaper(ImportLexer text, CsvProducer origin) {
         this.text = text;
         this.origin = origin;
-        this.warnings = warnings;
     }
 
     /**
@@ -54,11 +50,6 @@ final class FormulaUnescaper {
                     start,
                     "Is the apostrophe part of the text?",
                     "if a spreadsheet saved this file, --separator ',' removes it; --format csv keeps it");
-        }
-        if (!hasWarned) {
-            hasWarned = true;
-            warnings.add("The leading apostrophe in line " + start.line()
-                    + " was kept. If a spreadsheet saved this file, import it with --separator ','.");
         }
         return cell;
     }

@@ -16,8 +16,9 @@ record ImportEntry(byte[] key, byte[] value, long ttlMs, int line) {
     /** The name of the table column or JSON field that holds the TTL in milliseconds. */
     static final String TTL_FIELD = Column.TTL.name();
 
-    /** The prefix of an extra cell that holds a row's TTL, in a table whose header has no TTL column. */
-    static final String TTL_CELL_PREFIX = TTL_FIELD + "=";
+    ImportEntry withoutTtl() {
+        return new ImportEntry(key, value, 0, line);
+    }
 
     /** Creates a validated entry without a TTL. */
     static ImportEntry createValidated(ImportLexer text, SourceReader.Position start, byte[] key, byte[] value) {

@@ -2,19 +2,17 @@ package kvctl.cli.command.importexport;
 
 import java.io.IOException;
 import java.io.Reader;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HashMap;
+import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
-import java.util.Map;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CancellableInputStream;
@@ -48,7 +46,8 @@ import picocli.CommandLine.Parameters;
                 + " columns needs a header that names the columns key and value. A regular file is"
                 + " checked first: if any line is invalid, nothing is written. Standard input and pipes are imported"
                 + " as they are read, up to the first invalid line. It is safe to import a file again. A"
-                + " column or field ttl_ms sets a TTL: the key expires that many milliseconds after the import.",
+                + " column or field ttl_ms sets a TTL: the key expires that many milliseconds after the import. Input"
+                + " that is incomplete, or whose meaning would be lost, is refused.",
         footer = {
             "  Import a table:",
             "    kvctl import users.csv",
@@ -64,9 +63,6 @@ import picocli.CommandLine.Parameters;
 public final class ImportKeysCommand implements Callable<Integer> {
     /** The default timeout of each write. It is long enough that a leader election does not abort the import. */
     private static final long DEFAULT_REQUEST_TIMEOUT_MS = 30_000;
-
-    /** The maximum number of keys whose line numbers are remembered in order to warn about duplicates. */
-    private static final int MAX_TRACKED_KEYS = 100_000;
 
     private final Shell shell;
 
@@ -96,11 +92,25 @@ public final class ImportKeysCommand implements Callable<Integer> {
                     "Whether the first row is a header. Needed only if it does not name the columns key and value.")
     private @Nullable String header;
 
+    @Option(
+            names = "--ignore",
+            paramLabel = "NAME",
+            description = "Leave out this column or field, such as an expiry time. Can be repeated.")
+    private List<String> ignoredNames = new ArrayList<>();
+
+    @Option(names = "--partial", description = "Import the input although it says that it does not have all keys.")
+    private boolean allowsPartial;
+
+    @Option(names = "--keep-last", description = "If a key occurs with several values, store the last one.")
+    private boolean keepsLast;
+
+    @Option(names = "--keep-variables", description = "Store variables such as $HOME in a .env file as text.")
+    private boolean keepsVariables;
+
     @Option(names = "--dry-run", description = "Check the file and write nothing.")
     private boolean dryRun;
 
     private final Set<String> warnings = new LinkedHashSet<>();
-    private @Nullable String truncationWarning;
     private long written;
     private boolean isTtlSupportChecked;
 
@@ -124,7 +134,8 @@ public final class ImportKeysCommand implements Callable<Integer> {
         }
         FormatDetector.FormatOptions options = FormatDetector.FormatOptions.parse(
                         format, separator, isStdin ? "stdin" : file)
-                .withHeader(header);
+                .withHeader(header)
+                .withOverrides(new ImportOverrides(allowsPartial, ignoredNames, keepsVariables));
         boolean isFile = !isStdin && Files.isRegularFile(Path.of(file));
         long found = 0;
         if (isFile || dryRun) {
@@ -139,9 +150,6 @@ public final class ImportKeysCommand implements Callable<Integer> {
 
     private void printSummary(long keys) {
         warnings.forEach(shell.output()::printInfo);
-        if (truncationWarning != null) {
-            shell.output().printWarning(truncationWarning);
-        }
         if (shell.settings().outputFormat() != OutputFormat.AUTO) {
             try (RowWriter rows = shell.output()
                     .openSingleRowWriter("import", Column.ofInteger("keys"), Column.ofBoolean("written"))) {
@@ -224,35 +232,26 @@ public final class ImportKeysCommand implements Callable<Integer> {
      */
     private long readEntries(FormatDetector.FormatOptions options, Predicate<ImportEntry> consumer) throws IOException {
         warnings.clear();
-        truncationWarning = null;
-        Map<ByteBuffer, Integer> lineByKey = new HashMap<>();
+        DuplicateKeyCheck duplicates = new DuplicateKeyCheck();
+        boolean ignoresTtls = options.overrides().isIgnored(ImportEntry.TTL_FIELD);
         long count = 0;
         try (ImportLexer text = new ImportLexer(options.file(), openInput(options))) {
             EntryReader entries = FormatDetector.openReader(text, options, warnings);
-            for (ImportEntry entry = entries.next(); entry != null; entry = entries.next()) {
+            for (ImportEntry read = entries.next(); read != null; read = entries.next()) {
+                ImportEntry entry = ignoresTtls ? read.withoutTtl() : read;
                 checkTtlSupported(entry);
+                if (!keepsLast) {
+                    duplicates.check(text, entry);
+                }
                 if (!consumer.test(entry)) {
-                    break;
+                    return count;
                 }
                 count++;
-                if (text.isAtEndOfTruncatedExport()) {
-                    truncationWarning = "The export ends within line " + text.line() + ", so the value or TTL of key "
-                            + KeyTextCodec.formatForMessage(entry.key()) + " may be incomplete.";
-                }
-                Integer previousLine = lineByKey.size() < MAX_TRACKED_KEYS
-                        ? lineByKey.put(ByteBuffer.wrap(entry.key()), entry.line())
-                        : null;
-                if (previousLine != null) {
-                    warnOnce(
-                            "Key ",
-                            KeyTextCodec.formatForMessage(entry.key()) + " is in line " + previousLine
-                                    + " and again in line " + entry.line()
-                                    + ": if a key occurs several times, its last value wins.");
-                }
                 if (isSpaceOrTab(entry.key()[0]) || isSpaceOrTab(entry.key()[entry.key().length - 1])) {
                     warnOnce("The spaces ", "around the key in line " + entry.line() + " are part of it.");
                 }
             }
+            text.rejectTruncatedExport();
             return count;
         } catch (TextDecoder.UnreadableTextException e) {
             throw UserException.usage(

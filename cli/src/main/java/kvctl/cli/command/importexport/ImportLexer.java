@@ -32,14 +32,19 @@ final class ImportLexer extends SourceReader {
         this.fileName = fileName;
     }
 
-    /** Records that the input has the header of {@code export}, which ends every line with a line feed. */
+    /** Records that the input has the columns of {@code export}, which ends every line with a line feed. */
     void markAsExport() {
         isExport = true;
     }
 
-    /** Returns whether the input is an export that ends within the current line. */
-    boolean isAtEndOfTruncatedExport() throws IOException {
-        return isExport && column() > 1 && peek() == EOF;
+    /** Fails if the input is an export that ends within the current line, whose value or TTL may then be cut off. */
+    void rejectTruncatedExport() throws IOException {
+        if (isExport && column() > 1 && peek() == EOF) {
+            throw syntaxError(
+                    position(),
+                    "The export ends within this line, so it is incomplete.",
+                    "export the keys again; if the line is complete, add a line break after it");
+        }
     }
 
     /** Consumes one line terminator (LF, CRLF or CR) at the current position. */

@@ -27,12 +27,16 @@ import org.jspecify.annotations.Nullable;
  * Unicode spaces that occur in hand-edited files.
  */
 final class JsonEntryReader implements EntryReader {
-    /**
-     * The metadata fields that kvctl's own commands print in addition to the key and value. Import ignores them without
-     * a warning.
-     */
-    static final Set<String> KVCTL_METADATA_FIELDS = Set.of(
-            "schema", "version", "shard", "group", "index", "read", "node", "term", "heard_ms", "ttl_ms_text", "");
+    /** The fields in which kvctl, etcd and Consul count changes. The cluster assigns its own versions instead. */
+    private static final Set<String> VERSION_FIELDS =
+            Set.of("version", "create_revision", "mod_revision", "lockindex", "createindex", "modifyindex");
+
+    /** The fields with which kvctl's own commands describe a read. They always occur together with a version. */
+    private static final Set<String> KVCTL_METADATA_FIELDS =
+            Set.of("schema", "shard", "group", "index", "read", "node", "term", "heard_ms", "ttl_ms_text");
+
+    /** The fields of Consul and etcd in which 0 means "none". */
+    private static final Set<String> OPTIONAL_NUMBER_FIELDS = Set.of("flags", "lease");
 
     /**
      * The metadata fields that Consul writes. {@code consul kv export} writes only {@code flags}, which files from
@@ -46,6 +50,7 @@ final class JsonEntryReader implements EntryReader {
             Pattern.compile("true|false|null|-?[0-9]+([.][0-9]+)?([eE][-+]?[0-9]+)?");
 
     private final ImportLexer text;
+    private final ImportOverrides overrides;
     private final Set<String> warnings;
 
     /**
@@ -66,8 +71,9 @@ final class JsonEntryReader implements EntryReader {
      */
     private final Map<String, String> originalFieldNames = new HashMap<>();
 
-    JsonEntryReader(ImportLexer text, Set<String> warnings) {
+    JsonEntryReader(ImportLexer text, ImportOverrides overrides, Set<String> warnings) {
         this.text = text;
+        this.overrides = overrides;
         this.warnings = warnings;
     }
 
@@ -113,7 +119,7 @@ final class JsonEntryReader implements EntryReader {
      */
     private @Nullable ImportEntry readObject(SourceReader.Position start) throws IOException {
         Map<String, byte[]> found = new LinkedHashMap<>();
-        List<String> otherFields = new ArrayList<>();
+        Map<String, String> otherFields = new LinkedHashMap<>();
         String ttl = "";
         text.next();
         while (skipWhitespace() != '}') {
@@ -127,6 +133,7 @@ final class JsonEntryReader implements EntryReader {
                     && text.peek() == '['
                     && found.isEmpty()
                     && arrayStart == null) {
+                otherFields.forEach((field, raw) -> rejectPartialDocument(start, field, raw));
                 base64Fields = name.equals("kvs") ? Set.of("key", "value") : base64Fields;
                 arrayStart = text.position();
                 isInDocument = true;
@@ -147,29 +154,55 @@ final class JsonEntryReader implements EntryReader {
             } else if (field.equals(ImportEntry.TTL_FIELD)) {
                 ttl = text.peek() == '"' ? readString() : readRawValue();
             } else {
-                readRawValue();
-                otherFields.add(name);
+                otherFields.put(name, readRawValue());
             }
         }
         text.next();
         if (found.size() < 2) {
-            throw missingFieldError(start, found.keySet(), otherFields);
+            throw missingFieldError(start, found.keySet(), List.copyOf(otherFields.keySet()));
         }
-        boolean hasFlags = otherFields.stream().anyMatch("flags"::equalsIgnoreCase);
-        if (base64Fields == null && hasFlags && found.get("value").length > 0) {
+        detectConsulExport(found.get("value"), otherFields.keySet());
+        if (base64Fields != null && !base64Fields.isEmpty()) {
+            decodeBase64Fields(start, found);
+        }
+        overrides.requireIgnored(text, start, "field", findFieldsWithContent(otherFields));
+        return ImportEntry.createValidated(
+                text, start, found.get("key"), found.get("value"), ttl.equals("null") ? "" : ttl);
+    }
+
+    private void detectConsulExport(byte[] value, Set<String> otherFields) {
+        if (base64Fields == null && value.length > 0 && otherFields.stream().anyMatch("flags"::equalsIgnoreCase)) {
             boolean isConsulExport = (arrayStart != null || otherFields.size() > 1)
                     && otherFields.stream()
                             .allMatch(name -> CONSUL_METADATA_FIELDS.contains(name.toLowerCase(Locale.ROOT)));
-            base64Fields = isConsulExport && isBase64(found.get("value")) ? Set.of("value") : Set.of();
+            base64Fields = isConsulExport && isBase64(value) ? Set.of("value") : Set.of();
         }
-        if (base64Fields != null && !base64Fields.isEmpty()) {
-            decodeBase64Fields(start, found);
-        } else if (base64Fields != null || !hasFlags) {
-            otherFields.removeAll(KVCTL_METADATA_FIELDS);
-            otherFields.forEach(name -> warnings.add("Only key and value were read, not '" + name + "'."));
+    }
+
+    /** Returns the names of the fields whose loss would change the meaning of an entry. */
+    private static List<String> findFieldsWithContent(Map<String, String> rawValues) {
+        List<String> names = new ArrayList<>();
+        rawValues.forEach((name, raw) -> {
+            String field = name.toLowerCase(Locale.ROOT);
+            boolean isEmpty =
+                    raw.equals("null") || raw.equals("\"\"") || raw.equals("0") && OPTIONAL_NUMBER_FIELDS.contains(field);
+            boolean isMetadata = VERSION_FIELDS.contains(field)
+                    || KVCTL_METADATA_FIELDS.contains(name) && rawValues.containsKey("version");
+            if (!isEmpty && !isMetadata) {
+                names.add(name);
+            }
+        });
+        return names;
+    }
+
+    /** Fails if a field of the enclosing document says that the scan that wrote it stopped at a limit. */
+    private void rejectPartialDocument(SourceReader.Position position, String name, String raw) {
+        if (name.equals("more") && raw.equals("true") && !overrides.allowsPartial()) {
+            throw text.syntaxError(
+                    position,
+                    "The input does not contain all keys: the scan that wrote it stopped at a limit.",
+                    "repeat the scan without a limit; --partial imports the keys that the input has");
         }
-        return ImportEntry.createValidated(
-                text, start, found.get("key"), found.get("value"), ttl.equals("null") ? "" : ttl);
     }
 
     private UserException missingFieldError(SourceReader.Position start, Set<String> found, List<String> otherFields) {
@@ -217,19 +250,13 @@ final class JsonEntryReader implements EntryReader {
         }
     }
 
-    /**
-     * Skips the fields that follow the row array of an enclosing document, if there is one. Adds a warning if they show
-     * that the scan was truncated.
-     */
+    /** Reads the fields that follow the row array of an enclosing document, if there is one. */
     private void skipRestOfDocument() throws IOException {
         while (isInDocument && skipWhitespace() != '}') {
             if (text.peek() == ',') {
                 text.next();
-            } else if (readFieldName().equals("more") && text.peek() == 't') {
-                readRawValue();
-                warnings.add("The file does not contain all keys: the scan that wrote it stopped at --limit.");
             } else {
-                readRawValue();
+                rejectPartialDocument(text.position(), readFieldName(), readRawValue());
             }
         }
         if (isInDocument) {

@@ -36,6 +36,9 @@ final class LineEntryReader implements EntryReader {
             Pattern.compile("(?i)\\h*+(\\./\\S+\\.sh|hm?set|[hm]?setnx|mset|p?setex|[lr]push"
                     + "|(?:[szx]|pf|geo)add|[hz]?incrby|json\\.set)\\h++\\H++\\h++\\H");
 
+    /** Matches a line such as {@code #fff white}, which may be a key that begins with {@code #}, and its value. */
+    private static final Pattern COMMENT_OR_ENTRY = Pattern.compile("#++\\H++\\h++\\H");
+
     private static final Pattern JSON_START = Pattern.compile("\\[? ?\\{ ?\"");
 
     private final ImportLexer text;
@@ -69,8 +72,12 @@ final class LineEntryReader implements EntryReader {
             }
             SourceReader.Position start = text.position();
             if (!isExplicit && text.peek() == '#') {
-                text.readRestOfLine();
-                warnings.add("Lines that begin with # were skipped as comments.");
+                if (COMMENT_OR_ENTRY.matcher(text.readRestOfLine()).lookingAt()) {
+                    throw text.syntaxError(
+                            start,
+                            "Is this a comment or a key?",
+                            "in a comment, put a space after the #; " + FORMAT_LINES_HINT);
+                }
                 continue;
             }
             String command = isFirstEntry && !isExplicit ? findCommandName(text.peekLines(line -> false)) : null;

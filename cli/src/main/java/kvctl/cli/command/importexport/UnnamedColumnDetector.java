@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import kvctl.cli.command.importexport.CsvEntryReader.ColumnLayout;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.text.UserException;
 
 /**
@@ -17,9 +18,9 @@ import kvctl.text.UserException;
  */
 final class UnnamedColumnDetector {
     private static final int MAX_SAMPLE_ROWS = 100;
-    private static final ColumnLayout KEY_VALUE = new ColumnLayout(0, 1, -1, 2);
-    private static final ColumnLayout VALUE_KEY = new ColumnLayout(1, 0, -1, 2);
-    private static final ColumnLayout KEY_VERSION_VALUE = new ColumnLayout(0, 2, -1, 3);
+    private static final ColumnLayout KEY_VALUE = new ColumnLayout(0, 1, -1, 2, List.of());
+    private static final ColumnLayout VALUE_KEY = new ColumnLayout(1, 0, -1, 2, List.of());
+    private static final ColumnLayout KEY_VERSION_VALUE = new ColumnLayout(0, 2, -1, 3, List.of());
 
     private final ImportLexer text;
     private final FormatDetector.FormatOptions options;
@@ -95,7 +96,7 @@ final class UnnamedColumnDetector {
         while (size > 2 && row.get(size - 1).isEmpty()) {
             size--;
         }
-        return row.subList(0, size == 4 && row.get(3).startsWith(ImportEntry.TTL_CELL_PREFIX) ? 3 : size);
+        return row.subList(0, size == 4 && row.get(3).startsWith(RowWriter.TTL_CELL_PREFIX) ? 3 : size);
     }
 
     private void rejectLikelyHeader(List<String> firstCells, int likelyHeader) throws IOException {

@@ -2,6 +2,7 @@ package kvctl.cli.core.output;
 
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +17,9 @@ import org.jspecify.annotations.Nullable;
  * up to {@value #TABLE_PAGE_ROWS} rows to compute its column widths.
  */
 public final class RowWriter implements AutoCloseable {
+    /** The prefix of the extra cell that holds a row's TTL, in CSV or TSV whose header has no TTL column. */
+    public static final String TTL_CELL_PREFIX = Column.TTL.name() + "=";
+
     static final int TABLE_PAGE_ROWS = 500;
 
     private static final String BASE64_PREFIX = "base64:";
@@ -99,10 +103,19 @@ public final class RowWriter implements AutoCloseable {
         }
     }
 
-    /** Writes a row of CSV or TSV that has more cells than there are columns. */
-    public void writeRowWithExtraCells(Object... cells) {
+    /**
+     * Writes the row of a key in a result that has no TTL column, which must be CSV or TSV. If the key has a TTL, the row
+     * gets an extra cell, so that {@code import} can restore the TTL.
+     */
+    public void writeRowWithTtlCell(long ttlMs, Object... cells) {
+        if (ttlMs == 0) {
+            writeRow(cells);
+            return;
+        }
+        Object[] all = Arrays.copyOf(cells, cells.length + 1);
+        all[cells.length] = TTL_CELL_PREFIX + ttlMs;
         writeHeaderOnce();
-        writeDelimitedRow(cells, cells.length, format == OutputFormat.CSV ? ',' : '\t');
+        writeDelimitedRow(all, all.length, format == OutputFormat.CSV ? ',' : '\t');
     }
 
     private void writeHeaderOnce() {

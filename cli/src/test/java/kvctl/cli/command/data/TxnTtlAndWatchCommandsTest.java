@@ -76,9 +76,9 @@ final class TxnTtlAndWatchCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
-    void ttlIsShownInTablesAndJsonButNotInCsvOrTsv() {
+    void ttlHasAColumnInTablesAndJsonButNotInCsvOrTsv() {
         runAndGetOutput("-e 'put {t}a 1 --ttl 30s' -e 'put {t}b 2'");
-        assertThat(runAndGetOutput("scan")).isEqualTo("key\tversion\tvalue\n{t}a\t1\t1\n{t}b\t2\t2\n");
+        assertThat(runAndGetOutput("scan")).isEqualTo("key\tversion\tvalue\n{t}a\t1\t1\tttl_ms=30000\n{t}b\t2\t2\n");
         assertThat(runAndGetOutput("get {t}a -o csv")).startsWith("key,value,version,shard,group,index\n");
         assertThat(runAndGetOutput("scan -o json")).containsOnlyOnce("ttl_ms").contains("\"ttl_ms\":30000");
         assertThat(runAndGetOutput("get {t}b {t}a -o ndjson"))
@@ -171,6 +171,7 @@ final class TxnTtlAndWatchCommandsTest extends FakeNodeTestBase {
         for (String format : List.of("tsv", "csv", "json", "ndjson")) {
             for (String exportOptions : List.of("", " --no-header", " --out FILE")) {
                 Path file = dir.resolve("keys");
+                Files.deleteIfExists(file);
                 runAndGetOutput("txn put {t}a 'x,\\y' put {t}b ttl_ms=5 --ttl 30s");
                 node.advanceClock(10_000);
                 String printed =

@@ -57,9 +57,8 @@ final class ConfigFileImportTest extends ImportTestBase {
     }
 
     @Test
-    void importWarnsWhenPropertiesFormatOverridesSeparatorOption() throws IOException {
-        importAndDrainStore("users.properties", "user:1=Ann\n", "--separator", "=");
-        assertThat(importStderr).contains("properties format", "--format csv");
+    void separatorOptionForPropertiesFileIsRejected() throws IOException {
+        assertRejected("users.properties", "user:1=Ann\n", "--format csv", "--separator", "=");
         assertThat(importAndDrainStore("users.properties", "user:1=Ann\n", "--separator", "=", "--format", "csv"))
                 .isEqualTo(Map.of("user:1", "Ann"));
     }
@@ -92,10 +91,14 @@ final class ConfigFileImportTest extends ImportTestBase {
     }
 
     @Test
-    void variablesAreNotExpandedAndAWarningIsPrinted() throws IOException {
-        assertThat(importAndDrainStore(".env", "A='$B'\nURL=http://${HOST}/\n"))
-                .containsEntry("URL", "http://${HOST}/");
-        assertThat(importStderr).contains("line 2", "not expanded");
+    void variablesAreStoredAsTextOnlyOnRequest() throws IOException {
+        for (String value : List.of("http://${HOST}/", "\"http://${HOST}/\"")) {
+            String text = "A='$B'\nC=\"\\$D\"\nURL=" + value + "\n";
+            assertRejected(".env", text, "--keep-variables");
+            assertThat(importStderr).contains(".env:3:");
+            assertThat(importAndDrainStore(".env", text, "--keep-variables"))
+                    .isEqualTo(Map.of("A", "$B", "C", "$D", "URL", "http://${HOST}/"));
+        }
     }
 
     @Test
@@ -120,8 +123,6 @@ final class ConfigFileImportTest extends ImportTestBase {
                 "list", "one, two",
                 "empty", "");
         assertThat(importAndDrainStore("app.properties", PROPERTIES)).isEqualTo(expected);
-        assertThat(importAndDrainStore("app.properties", PROPERTIES, "--separator", "="))
-                .isEqualTo(expected);
         assertThat(importAndDrainStore("-", PROPERTIES.replace("\n", "\r\n"), "--format", "properties"))
                 .isEqualTo(expected);
         for (var charset : List.of(UTF_8, UTF_16LE, ISO_8859_1)) {

@@ -46,7 +46,7 @@ final class ImportTest extends FakeNodeTestBase {
             "\"key\",\"value\"\n\"city\",\"Zürich, CH\"\n\"size\",\"5\"\" pipe\"\n",
             "Key;Value\ncity;Zürich, CH\nsize;\"5\"\" pipe\"\n",
             "sep=;\nkey;value;\ncity;Zürich, CH;\nsize;\"5\"\" pipe\";\n;;\n",
-            "VALUE\tid\tKEY\nZürich, CH\t1\tcity\n\"5\"\" pipe\"\t2\tsize\n",
+            "VALUE\tversion\tKEY\nZürich, CH\t1\tcity\n\"5\"\" pipe\"\t2\tsize\n",
             "key|value\n\ncity|Zürich, CH\nsize|\"5\"\" pipe\"",
             "key, value\ncity , \"Zürich, CH\"\nsize, \"5\"\" pipe\"\n",
             "key\tversion\tvalue\ncity\t7\tZürich, CH\nsize\t8\t5\" pipe\n",
@@ -105,7 +105,7 @@ final class ImportTest extends FakeNodeTestBase {
     @Test
     void fileWithoutHeaderNeedsUnambiguousSeparator() throws IOException {
         for (String text : List.of(
-                "a,1\nb,2 3\n", "a;1\nb;2 3\n", "a\t1\nb\t2 3\n", "a 1\nb 2 3\n", "a|1\nb|2 3\n", "a, 1\nb, 2 3\n")) {
+                "a,1\nb,2 3\n", "a;1\nb;2 3\n", "a\t1\nb\t2 3\n", "a 1\nb 2 3\n", "a|1\nb|2 3\n")) {
             assertThat(kv.run("import", writeFile("x", text).toString()))
                     .as(kv.err())
                     .isZero();
@@ -128,7 +128,7 @@ final class ImportTest extends FakeNodeTestBase {
     }
 
     @Test
-    void commandsOfOtherToolsAreRejectedButRepeatedKeysAreNot() throws IOException {
+    void commandsOfOtherToolsAreRejectedButRepeatedKeysAreNotMistakenForThem() throws IOException {
         assertRejected("HSET \"town:1\" name \"Town 1\"\n", "1:1: Is 'HSET' a command or a key?");
         assertRejected("SELECT 0\nHSET town:1 size 1\nSADD all:towns 1\n", "1:1: Is 'HSET' a command or a key?");
         assertRejected("# towns\nhset a f 1\nrpush l a\n\nhset b f 2\n", "2:1: Is 'hset' a command or a key?");
@@ -137,21 +137,21 @@ final class ImportTest extends FakeNodeTestBase {
         assertRejected("keydb-cli set a 1\n", "1:1: Is this a command of keydb-cli?");
         for (String data :
                 List.of("a 1\na 2\n", "motto set it free\n", "START 10:30 am\n", "a x y\nb x y\nc x y\na y z\n")) {
-            assertThat(kv.run("import", writeFile("x", data).toString()))
+            assertThat(kv.run("import", writeFile("x", data).toString(), "--keep-last"))
                     .as(data)
                     .isZero();
         }
         for (String key : List.of("city", "CITY", "/config/city", "app.city")) {
             for (String first : List.of("New Delhi", "name:New Delhi")) {
                 String text = key + " " + first + "\n" + key + " Old Delhi\nx 1\n";
-                assertThat(kv.run("import", writeFile("x", text).toString()))
+                assertThat(kv.run("import", writeFile("x", text).toString(), "--keep-last"))
                         .as(text)
                         .isZero();
                 kv.run("get", key);
                 assertThat(kv.out()).isEqualTo("Old Delhi");
             }
         }
-        assertThat(kv.run("import", writeFile("x", "HSET a 1\nHSET b 2\n").toString(), "--format", "lines"))
+        assertThat(kv.run("import", writeFile("x", "HSET a 1\nHSET b 2\n").toString(), "--format", "lines", "--keep-last"))
                 .isZero();
         kv.run("get", "HSET");
         assertThat(kv.out()).isEqualTo("b 2");
@@ -275,7 +275,7 @@ final class ImportTest extends FakeNodeTestBase {
         assertRejected("key,value\na, \"1\"\n", "2:3: A quote must follow the separator directly.");
         assertRejected("key,value,key\n", "1:1: The header has two columns 'key'.");
         assertRejected("key,value\n" + "k".repeat(1025) + ",2\n", "2:1: Key has 1025 bytes; limit is 1024.");
-        assertRejected("key,value\na,base64:?\n", "2:1: This is marked as base64, but it is not valid base64.");
+        assertRejected("key,version,value\na,1,base64:?\n", "2:1: This is marked as base64, but it is not valid base64.");
         assertRejected("key\tversion\tvalue\na\t1\t\\d\n", "2:5: A backslash before d has no meaning");
         assertRejected("a 1\nb\n", "2:1: There is no value after the key.");
         assertRejected("{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\"}\n", "2:1: The object has no field 'value'.");
@@ -314,18 +314,7 @@ final class ImportTest extends FakeNodeTestBase {
     }
 
     @Test
-    void warnsAboutIgnoredColumnsDuplicateKeysAndPaddedKeys() throws IOException {
-        assertThat(kv.run(
-                        "import",
-                        writeFile("x", "key,value,age\na,1,5\nb,2,6\na,3,7\n").toString()))
-                .isZero();
-        assertThat(kv.err()).isEqualTo("""
-                Only key and value were read, not 'age'.
-                Key 'a' is in line 2 and again in line 4: if a key occurs several times, its last value wins.
-                3 keys written.
-                """);
-        kv.run("get", "a");
-        assertThat(kv.out()).isEqualTo("3");
+    void spacesAroundKeysAreKeptAndEmptyFileIsAccepted() throws IOException {
         assertThat(kv.run("import", writeFile("x", "key,value\nc ,1\n d,2\n").toString()))
                 .isZero();
         assertThat(kv.err()).isEqualTo("The spaces around the key in line 2 are part of it.\n2 keys written.\n");
@@ -365,7 +354,7 @@ final class ImportTest extends FakeNodeTestBase {
         for (String json : List.of(
                 "{\"key\":\"a\",\"flags\":1,\"value\":\"Pune\"}",
                 "[{\"key\":\"a\",\"flags\":1,\"country\":\"in\",\"value\":\"Pune\"}]")) {
-            assertThat(kv.run("import", writeFile("word.json", json).toString()))
+            assertThat(kv.run("import", writeFile("word.json", json).toString(), "--ignore", "flags", "--ignore", "country"))
                     .isZero();
             kv.run("get", "a");
             assertThat(kv.out()).as("could be base64: %s", json).isEqualTo("Pune");

@@ -60,9 +60,10 @@ final class SpreadsheetCompatibilityTest extends ImportTestBase {
 
     @Test
     void leadingApostrophesAreKeptInOldExportsAndThirdPartyFiles() throws IOException {
-        assertThat(importAndDrainStore("old.csv", "key,version,value\na,1,=1\nb,2,'=1\nc,3,\"'x,y\"\n"))
+        String old = "key,version,value\na,1,=1\nb,2,'=1\nc,3,\"'x,y\"\n";
+        assertRejected("old.csv", old, ":3:5: Is the apostrophe part of the text?");
+        assertThat(importAndDrainStore("old.csv", old, "--format", "csv"))
                 .isEqualTo(Map.of("a", "=1", "b", "'=1", "c", "'x,y"));
-        assertThat(importStderr).contains("line 3 was kept", "--separator");
         assertThat(importAndDrainStore("other.csv", "key,value\na,\"'=1\"\n")).isEqualTo(Map.of("a", "'=1"));
         assertThat(importAndDrainStore("all.tsv", "key\tversion\tvalue\r\na\t1\t'=1\r\n"))
                 .isEqualTo(Map.of("a", "'=1"));
