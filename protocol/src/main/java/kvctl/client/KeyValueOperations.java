@@ -398,7 +398,8 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     KvException} if the request fails
      */
     public CompletableFuture<Result> casAsync(String key, long expectedVersion, String value, RequestId... id) {
-        return calls.startWrite(Op.CAS, Utf8.encode(key, "key"), expectedVersion, Utf8.encode(value, "value"), atMostOne(id));
+        return calls.startWrite(
+                Op.CAS, Utf8.encode(key, "key"), expectedVersion, Utf8.encode(value, "value"), atMostOne(id));
     }
 
     /**
@@ -463,7 +464,8 @@ public abstract sealed class KeyValueOperations permits KvClient {
      */
     public CompletableFuture<Result> casAsync(
             String key, long expectedVersion, String value, Duration ttl, RequestId... id) {
-        return startCasWithTtl(Utf8.encode(key, "key"), expectedVersion, Utf8.encode(value, "value"), ttl, atMostOne(id));
+        return startCasWithTtl(
+                Utf8.encode(key, "key"), expectedVersion, Utf8.encode(value, "value"), ttl, atMostOne(id));
     }
 
     /**
@@ -576,8 +578,8 @@ public abstract sealed class KeyValueOperations permits KvClient {
             throw new IllegalArgumentException(
                     "A delete with version 0 is ambiguous. To delete unconditionally, call deleteAsync(key, id).");
         } else if ((op == Op.PUT || op == Op.APPEND) && expectedVersion != 0) {
-            throw new IllegalArgumentException(
-                    "The operation " + op.word() + " does not check a version. Pass 0, or use a compare-and-set or a transaction.");
+            throw new IllegalArgumentException("The operation " + op.word()
+                    + " does not check a version. Pass 0, or use a compare-and-set or a transaction.");
         }
         return calls.startWrite(op, calls.defensiveCopy(key), expectedVersion, calls.defensiveCopy(value), id);
     }

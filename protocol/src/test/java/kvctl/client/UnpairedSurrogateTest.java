@@ -30,7 +30,8 @@ class UnpairedSurrogateTest {
     private final KvClient client = builder.build(net);
 
     @ParameterizedTest
-    @ValueSource(classes = {KvClient.class, KvClient.Builder.class, Programs.class, Txn.Condition.class, Txn.Write.class})
+    @ValueSource(
+            classes = {KvClient.class, KvClient.Builder.class, Programs.class, Txn.Condition.class, Txn.Write.class})
     void everyStringArgumentIsChecked(Class<?> type) {
         int checked = 0;
         for (Method method : type.getMethods()) {

@@ -56,8 +56,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
     private static final String FILE_NAME_REGEX = "-|(~|[.]{1,2})?/.*|.*[.][A-Za-z][A-Za-z0-9]{1,7}";
 
     /** Matches the start of an export in any format that has a header or a schema. */
-    private static final String EXPORT_START_REGEX =
-            "(key[\t,]version[\t,]value|\\{\"schema\":\"kvctl/scan/1\")";
+    private static final String EXPORT_START_REGEX = "(key[\t,]version[\t,]value|\\{\"schema\":\"kvctl/scan/1\")";
 
     /** Matches the start of an export in CSV or TSV without a header, which is a key and a version. */
     private static final String FIRST_ROW_REGEX = "([^\t\n]++\t[0-9]++\t|((\"[^\"]*+\")++|[^,\n]++),[0-9]++,)";
@@ -76,7 +75,8 @@ public final class ExportKeysCommand implements Callable<Integer> {
     @Option(
             names = "--out",
             paramLabel = "FILE",
-            description = "Write to this file. An earlier export is replaced when the new one is complete; any other file is kept.")
+            description =
+                    "Write to this file. An earlier export is replaced when the new one is complete; any other file is kept.")
     private @Nullable String out;
 
     @Option(names = "--read", paramLabel = "LEVEL", description = ReadOptions.LEVEL_DESCRIPTION)
@@ -139,7 +139,8 @@ public final class ExportKeysCommand implements Callable<Integer> {
                     console.redirectOutput(new Console.OutputDestination(new BufferedOutputStream(file), false));
             long keys;
             try {
-                keys = exportKeys(spoolDirectory, !isInPlace && shell.settings().output().header());
+                keys = exportKeys(
+                        spoolDirectory, !isInPlace && shell.settings().output().header());
             } finally {
                 console.restoreOutput(previousTarget);
             }

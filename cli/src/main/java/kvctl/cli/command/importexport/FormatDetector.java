@@ -287,7 +287,8 @@ final class FormatDetector {
         boolean hasBorders =
                 separator == '|' && options.format() == null && CsvEntryReader.isBorderLine(text.peekRestOfLine());
         CsvEntryReader.ColumnLayout columns = createLayout(start, names);
-        boolean hasVersions = names.contains(VERSION_COLUMN) && !options.overrides().isIgnored(VERSION_COLUMN);
+        boolean hasVersions =
+                names.contains(VERSION_COLUMN) && !options.overrides().isIgnored(VERSION_COLUMN);
         String exportHeader = "key" + separator + "version" + separator + "value";
         boolean isExportHeader =
                 first.equals(exportHeader) || first.equals(exportHeader + separator + ImportEntry.TTL_FIELD);
@@ -301,7 +302,8 @@ final class FormatDetector {
                 hasBorders || detectCellPadding(first, separator),
                 hasBorders,
                 isExplicit,
-                chooseBase64Cells(hasVersions, separator != '\t' && Collections.indexOfSubList(names, EXPORT_COLUMNS) == 0));
+                chooseBase64Cells(
+                        hasVersions, separator != '\t' && Collections.indexOfSubList(names, EXPORT_COLUMNS) == 0));
         return new CsvEntryReader(text, dialect, columns, createFormulaUnescaper(separator, hasVersions));
     }
 
@@ -311,7 +313,8 @@ final class FormatDetector {
      */
     private CsvEntryReader.ColumnLayout createLayout(SourceReader.Position start, List<String> names) {
         List<String> unknown = names.stream()
-                .filter(name -> !name.isEmpty() && !EXPORT_COLUMNS.contains(name) && !name.equals(ImportEntry.TTL_FIELD))
+                .filter(name ->
+                        !name.isEmpty() && !EXPORT_COLUMNS.contains(name) && !name.equals(ImportEntry.TTL_FIELD))
                 .toList();
         options.overrides().requireIgnored(text, start, "column", unknown);
         List<Integer> unnamed = IntStream.range(0, names.size())
@@ -363,8 +366,8 @@ final class FormatDetector {
             throw text.syntaxError(
                     text.position(),
                     "Are the spaces around the cells part of the text?",
-                    "if so, add --format csv --separator '" + separator + "'; if not, add a first line with a space: key"
-                            + separator + " value");
+                    "if so, add --format csv --separator '" + separator
+                            + "'; if not, add a first line with a space: key" + separator + " value");
         }
         boolean hasVersions = columns.count() == EXPORT_COLUMNS.size();
         if (hasVersions) {

@@ -184,8 +184,9 @@ final class JsonEntryReader implements EntryReader {
         List<String> names = new ArrayList<>();
         rawValues.forEach((name, raw) -> {
             String field = name.toLowerCase(Locale.ROOT);
-            boolean isEmpty =
-                    raw.equals("null") || raw.equals("\"\"") || raw.equals("0") && OPTIONAL_NUMBER_FIELDS.contains(field);
+            boolean isEmpty = raw.equals("null")
+                    || raw.equals("\"\"")
+                    || raw.equals("0") && OPTIONAL_NUMBER_FIELDS.contains(field);
             boolean isMetadata = VERSION_FIELDS.contains(field)
                     || KVCTL_METADATA_FIELDS.contains(name) && rawValues.containsKey("version");
             if (!isEmpty && !isMetadata) {

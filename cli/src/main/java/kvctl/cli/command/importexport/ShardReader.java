@@ -58,7 +58,8 @@ final class ShardReader {
             if (snapshotCount > 0 && e.code() == KvException.Code.FORBIDDEN) {
                 throw new UserException(
                         ExitCode.of(e.code().exitCode()),
-                        "Shard " + shard + " changed during the export, and reading a snapshot of it needs the admin token.",
+                        "Shard " + shard
+                                + " changed during the export, and reading a snapshot of it needs the admin token.",
                         "use the admin token; 'scan' writes the same format without it, but may split a transaction",
                         e);
             } else if (!isSnapshotOpen || !e.code().retryable() || snapshotCount == MAX_SNAPSHOTS) {
@@ -119,13 +120,15 @@ final class ShardReader {
         long nowMs = System.currentTimeMillis();
         List<Response.Row> rows = view.page().rows().stream()
                 .filter(row -> hasPrefix(row.key()))
-                .map(row -> new Response.Row(row.key(), row.value(), row.version(), AbsoluteExpiry.toTtlMs(row.ttlMs(), nowMs)))
+                .map(row -> new Response.Row(
+                        row.key(), row.value(), row.version(), AbsoluteExpiry.toTtlMs(row.ttlMs(), nowMs)))
                 .toList();
         spool.append(shard, rows);
         isSnapshotOpen = view.page().more();
         if (isSnapshotOpen) {
             byte[] from = skipKeysWithoutPrefix(findNextKey(view.page()));
-            pendingPage = connection.send(client -> client.admin().snapshotPageAsync(shard, nodeId, view.viewId(), from));
+            pendingPage =
+                    connection.send(client -> client.admin().snapshotPageAsync(shard, nodeId, view.viewId(), from));
         }
         return isSnapshotOpen;
     }

@@ -29,7 +29,9 @@ final class ExportFileTest extends FakeNodeTestBase {
             }
             Files.writeString(file, "");
             for (String value : List.of("first", "second")) {
-                assertThat(kv.run("-e", "put 'a,\"b' " + value, "-e", export)).as(kv.err()).isZero();
+                assertThat(kv.run("-e", "put 'a,\"b' " + value, "-e", export))
+                        .as(kv.err())
+                        .isZero();
                 assertThat(file).content().contains(value);
             }
             assertThat(dir.toFile().list()).containsExactly("keys");

@@ -104,8 +104,7 @@ final class ImportTest extends FakeNodeTestBase {
 
     @Test
     void fileWithoutHeaderNeedsUnambiguousSeparator() throws IOException {
-        for (String text : List.of(
-                "a,1\nb,2 3\n", "a;1\nb;2 3\n", "a\t1\nb\t2 3\n", "a 1\nb 2 3\n", "a|1\nb|2 3\n")) {
+        for (String text : List.of("a,1\nb,2 3\n", "a;1\nb;2 3\n", "a\t1\nb\t2 3\n", "a 1\nb 2 3\n", "a|1\nb|2 3\n")) {
             assertThat(kv.run("import", writeFile("x", text).toString()))
                     .as(kv.err())
                     .isZero();
@@ -151,7 +150,12 @@ final class ImportTest extends FakeNodeTestBase {
                 assertThat(kv.out()).isEqualTo("Old Delhi");
             }
         }
-        assertThat(kv.run("import", writeFile("x", "HSET a 1\nHSET b 2\n").toString(), "--format", "lines", "--keep-last"))
+        assertThat(kv.run(
+                        "import",
+                        writeFile("x", "HSET a 1\nHSET b 2\n").toString(),
+                        "--format",
+                        "lines",
+                        "--keep-last"))
                 .isZero();
         kv.run("get", "HSET");
         assertThat(kv.out()).isEqualTo("b 2");
@@ -275,7 +279,8 @@ final class ImportTest extends FakeNodeTestBase {
         assertRejected("key,value\na, \"1\"\n", "2:3: A quote must follow the separator directly.");
         assertRejected("key,value,key\n", "1:1: The header has two columns 'key'.");
         assertRejected("key,value\n" + "k".repeat(1025) + ",2\n", "2:1: Key has 1025 bytes; limit is 1024.");
-        assertRejected("key,version,value\na,1,base64:?\n", "2:1: This is marked as base64, but it is not valid base64.");
+        assertRejected(
+                "key,version,value\na,1,base64:?\n", "2:1: This is marked as base64, but it is not valid base64.");
         assertRejected("key\tversion\tvalue\na\t1\t\\d\n", "2:5: A backslash before d has no meaning");
         assertRejected("a 1\nb\n", "2:1: There is no value after the key.");
         assertRejected("{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\"}\n", "2:1: The object has no field 'value'.");
@@ -354,7 +359,13 @@ final class ImportTest extends FakeNodeTestBase {
         for (String json : List.of(
                 "{\"key\":\"a\",\"flags\":1,\"value\":\"Pune\"}",
                 "[{\"key\":\"a\",\"flags\":1,\"country\":\"in\",\"value\":\"Pune\"}]")) {
-            assertThat(kv.run("import", writeFile("word.json", json).toString(), "--ignore", "flags", "--ignore", "country"))
+            assertThat(kv.run(
+                            "import",
+                            writeFile("word.json", json).toString(),
+                            "--ignore",
+                            "flags",
+                            "--ignore",
+                            "country"))
                     .isZero();
             kv.run("get", "a");
             assertThat(kv.out()).as("could be base64: %s", json).isEqualTo("Pune");

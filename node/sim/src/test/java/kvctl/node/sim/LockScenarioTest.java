@@ -203,8 +203,9 @@ class LockScenarioTest {
     }
 
     private Throwable closeAndGetFailure(Contender holder) {
-        return await(CompletableFuture.runAsync(holder.lock()::close, holder.client().transport()::execute)
-                .handle((ignored, failure) -> failure));
+        return await(
+                CompletableFuture.runAsync(holder.lock()::close, holder.client().transport()::execute)
+                        .handle((ignored, failure) -> failure));
     }
 
     @Test
