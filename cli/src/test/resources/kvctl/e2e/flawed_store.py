@@ -25,6 +25,8 @@ for line in sys.stdin:
     if body["type"] == "init":
         reply(message, {"type": "init_ok"})
     elif message["src"] == "lin-kv":
+        if flaw == "fails on missing keys" and body.get("code") == 20:
+            body["code"] = 10
         reply(forwarded.pop(body["in_reply_to"]), body)
     elif flaw == "ignores zero" and body.get("value") == 0:
         reply(message, {"type": "write_ok"})

@@ -65,6 +65,8 @@ final class ProgramVerdictsIT {
         KvctlRunner.CommandResult withoutCas = checkWithFlaw("rejects cas").assertExitCode(12);
         assertThat(withoutCas.out()).contains("no cas succeeded", "not implemented");
         assertThat(withoutCas.err()).contains("Left out: cas");
+        assertThat(checkWithFlaw("fails on missing keys").assertExitCode(12).out())
+                .contains("no read of a missing key succeeded");
         assertThat(checkWithFlaw("hangs", "--timeout=1s").assertExitCode(12).out())
                 .contains("the program is not answering");
     }

@@ -45,10 +45,9 @@ final class VerifyProgramIT extends GraderTestBase {
     @Test
     void skippedScenarioLeavesTheVerdictUnknown() throws Exception {
         String program = writeUnreplicatedStore("");
-        grade(program, "Operations").assertSuccess();
+        grade(program, "Startup").assertSuccess();
 
-        KvctlRunner.CommandResult result =
-                grade(program, "Operations Restart Figure8").assertExitCode(12);
+        KvctlRunner.CommandResult result = grade(program, "Restart Figure8").assertExitCode(12);
 
         assertThat(row(result, "Restart").path("reason").asString()).contains("{data}");
         assertThat(row(result, "Figure8").path("reason").asString()).contains("no heartbeats");

@@ -187,8 +187,9 @@ final class HttpResponseProbe {
             settings.add("missing_value: 'THAT RESPONSE'");
         } else if (missing.failure() != null) {
             shell.output()
-                    .printInfo("A get of a missing key fails instead of returning 404, so this check can't detect lost"
-                            + " keys. " + missing.failure().getMessage());
+                    .printInfo("A get of a missing key fails instead of returning 404, so this check can find"
+                            + " violations, but can't pass. "
+                            + missing.failure().getMessage());
         }
         if (!problems.isEmpty()) {
             throw UserException.usage(

@@ -93,10 +93,14 @@ final class ProgramCheck implements AutoCloseable {
                 : faultTracker.computeCoverage(schedule.requestedTypes(), history, timeline);
         boolean hasSuccessfulCas =
                 history.operations().stream().anyMatch(op -> op.kind() == Operation.Kind.CAS && op.effective());
-        String coverageProblem = supportsCas && !hasSuccessfulCas
-                ? "no cas succeeded, so only read and write were checked; the program must implement cas."
-                        + formatLastError(probe.lastCasError())
-                : faults.findProblem();
+        String coverageProblem = faults.findProblem();
+        if (supportsCas && !hasSuccessfulCas) {
+            coverageProblem = "no cas succeeded, so only read and write were checked; the program must implement cas."
+                    + formatLastError(probe.lastCasError());
+        } else if (history.operations().stream().noneMatch(ProgramCheck::isReadOfMissingKey)) {
+            coverageProblem = "no read of a missing key succeeded, so a lost key would go unnoticed; the program must"
+                    + " answer such a read with error 20, status 404 or a nil reply";
+        }
         List<String> summary = new ArrayList<>();
         summary.add(formatRow("Answered by", node -> node));
         summary.add(formatCounts("read", Operation.Kind.GET));
@@ -112,11 +116,14 @@ final class ProgramCheck implements AutoCloseable {
         return new ProgramCoverage(summary, livenessProblem, coverageProblem);
     }
 
+    private static boolean isReadOfMissingKey(Operation operation) {
+        return operation.kind() == Operation.Kind.GET
+                && operation.outcome() == Operation.Outcome.DONE
+                && operation.value() == null;
+    }
+
     private List<String> findOmissions(boolean hasSuccessfulCas) {
         List<String> omissions = new ArrayList<>();
-        if (!probe.isReadOfMissingKeyAnswered()) {
-            omissions.add("reading a missing key, which failed");
-        }
         if (!supportsCas) {
             omissions.add("cas, which kvctl does not send to HTTP and RESP servers");
         } else if (!hasSuccessfulCas) {

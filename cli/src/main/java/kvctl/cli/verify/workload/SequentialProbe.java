@@ -43,7 +43,6 @@ public final class SequentialProbe implements AutoCloseable {
     private volatile @Nullable String pendingRequest = "the first read";
     private volatile @Nullable String lastError;
     private volatile @Nullable String lastCasError;
-    private volatile boolean isReadOfMissingKeyAnswered;
     private volatile boolean isCasOnMissingKeyAnswered;
 
     /**
@@ -90,7 +89,6 @@ public final class SequentialProbe implements AutoCloseable {
     private void readMissingKey() throws InterruptedException {
         for (int attempt = 0; attempt < MAX_OPTIONAL_ATTEMPTS; attempt++) {
             if (send(Operation.Kind.GET, () -> recorder.get(client, process, key))) {
-                isReadOfMissingKeyAnswered = true;
                 return;
             }
             waitBeforeRetry();
@@ -169,10 +167,6 @@ public final class SequentialProbe implements AutoCloseable {
     /** Returns the error of the last CAS that failed, or null if none has failed. */
     public @Nullable String lastCasError() {
         return lastCasError;
-    }
-
-    public boolean isReadOfMissingKeyAnswered() {
-        return isReadOfMissingKeyAnswered;
     }
 
     public boolean isCasOnMissingKeyAnswered() {
