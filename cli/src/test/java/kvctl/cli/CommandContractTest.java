@@ -290,6 +290,17 @@ final class CommandContractTest extends FakeNodeTestBase {
     }
 
     @Test
+    void typedPrefixDeleteIsRefusedIfItsQuestionCannotBeShown() {
+        assertOutput(0, "", "put", "a", "1");
+        kv.terminals = new Console.TtyFlags(true, false, false);
+
+        assertThat(kv.run("delete", "--prefix", "a")).isEqualTo(9);
+
+        assertThat(kv.err()).contains("--yes");
+        assertOutput(0, "1", "get", "a");
+    }
+
+    @Test
     void clientAtCommandAcceptsNodeNameOrRole() {
         assertOutput(0, "", "-e", "client at solo");
         assertOutput(0, "", "-e", "client at 'leader-of:any key'");
