@@ -9,6 +9,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cluster.RunningFaults.Answer;
 import kvctl.protocol.Fault;
@@ -78,6 +79,14 @@ record ActiveFaults(List<Entry> entries, List<String> unresponsive, List<String>
                 String.join(", ", unresponsive) + (singular ? " does" : " do")
                         + " not respond and may still have faults.",
                 "kvctl resume all; " + retryCommand);
+    }
+
+    /** Creates the error for nodes that may be running although this machine cannot connect to them. */
+    static UserException nodesUnreachableError(List<String> unreachable) {
+        return new UserException(
+                ExitCode.UNREACHABLE,
+                DiagnosisText.list(unreachable, "and") + " can't be reached from here and may still have faults.",
+                "run the same command on a machine that reaches every running node");
     }
 
     private static Entry mergeReports(String id, Map<String, FaultStatus> byNode) {

@@ -74,11 +74,7 @@ public final class HealFaultsCommand implements Callable<Integer> {
             String retry = nodes.isEmpty() ? "kvctl heal" : "kvctl heal " + String.join(" ", nodes);
             throw healer.activeFaults().paused().containsAll(unresponsive)
                     ? ActiveFaults.nodesTimedOutError(unresponsive, retry)
-                    : new UserException(
-                            ExitCode.UNREACHABLE,
-                            DiagnosisText.list(unresponsive, "and")
-                                    + " can't be reached from here and may still have faults.",
-                            "run the same command on a machine that reaches every running node");
+                    : ActiveFaults.nodesUnreachableError(unresponsive);
         }
         if (shell.output().isTableOutput()) {
             reporter.printRemainingProblems();

@@ -47,20 +47,23 @@ public final class ListFaultsCommand implements Callable<Integer> {
     public Integer call() {
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
         ActiveFaults faults = ActiveFaults.fetch(resolver);
+        List<String> unreachable = resolver.findPossiblyRunning(faults.unresponsive());
         Console console = shell.console();
         if (asScript) {
             faults.entries().forEach(entry -> console.println(entry.command()));
             console.flush();
         } else {
-            printFaults(resolver, faults);
+            printFaults(resolver, faults, unreachable);
         }
         if (!faults.paused().isEmpty()) {
             throw ActiveFaults.nodesTimedOutError(faults.paused(), "kvctl faults");
+        } else if (!unreachable.isEmpty()) {
+            throw ActiveFaults.nodesUnreachableError(unreachable);
         }
         return 0;
     }
 
-    private void printFaults(LiveClusterInfo resolver, ActiveFaults faults) {
+    private void printFaults(LiveClusterInfo resolver, ActiveFaults faults, List<String> unreachable) {
         Console console = shell.console();
         try (RowWriter rows = shell.output()
                 .openRowWriter(
@@ -84,20 +87,15 @@ public final class ListFaultsCommand implements Callable<Integer> {
         }
         if (shell.output().isTableOutput()) {
             FaultReporter reporter = new FaultReporter(shell);
-            if (faults.entries().isEmpty() && faults.paused().isEmpty()) {
+            if (faults.entries().isEmpty() && faults.paused().isEmpty() && unreachable.isEmpty()) {
                 reporter.print("There are no active faults.");
             }
             printLinkMatrix(resolver, faults, console);
             reporter.printRemainingProblems();
         } else {
-            List<String> unknown = resolver.findPossiblyRunning(faults.unresponsive());
             faults.unresponsive().stream()
-                    .filter(node -> !faults.paused().contains(node))
-                    .forEach(node -> shell.output()
-                            .printInfo(node
-                                    + (unknown.contains(node)
-                                            ? " does not respond and may have faults."
-                                            : " does not respond; it has no faults.")));
+                    .filter(node -> !faults.paused().contains(node) && !unreachable.contains(node))
+                    .forEach(node -> shell.output().printInfo(node + " does not respond; it has no faults."));
         }
     }
 

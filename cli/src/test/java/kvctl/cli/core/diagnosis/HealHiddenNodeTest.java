@@ -3,6 +3,7 @@ package kvctl.cli.core.diagnosis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Set;
 import kvctl.cli.SimulatedShell;
 import kvctl.protocol.ShardMap;
@@ -33,7 +34,9 @@ class HealHiddenNodeTest {
             SimulatedShell remote = kvctl.openRemoteSession(
                     transport -> HiddenNodes.REFUSED_CONNECTION.hide(Set.of(n1.host() + ":" + n1.port()), transport));
 
-            assertThat(remote.run("faults -o tsv").err()).contains(keepsFault ? "may have faults" : "has no faults");
+            for (String list : List.of("faults", "faults -o tsv", "faults --as-script")) {
+                remote.run(list).assertExitCode(keepsFault ? ExitCode.UNREACHABLE.code() : 0);
+            }
             remote.run(line).assertExitCode(keepsFault ? ExitCode.UNREACHABLE.code() : 0);
 
             assertThat(kvctl.diagnose().faults()).hasSize(keepsFault ? 1 : 0);
