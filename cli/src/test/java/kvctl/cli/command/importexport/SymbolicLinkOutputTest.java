@@ -53,7 +53,7 @@ final class SymbolicLinkOutputTest extends FakeNodeTestBase {
     @Test
     void checkingThatReportIsWritablePreservesDanglingSymlink() throws IOException {
         Path link = createLink("report.html", "missing.html");
-        ResultFiles.checkWritable(link);
+        ResultFiles.checkWritable(ResultFiles.Kind.REPORT, link);
         assertThat(link).isSymbolicLink();
         assertThat(dir.resolve("missing.html")).doesNotExist();
     }
