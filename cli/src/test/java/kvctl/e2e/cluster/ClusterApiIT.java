@@ -81,6 +81,11 @@ final class ClusterApiIT {
     }
 
     @Test
+    void clusterThatHasLostAllDisksDoesNotRestartEmpty() throws Exception {
+        assertThat(runScenario(ClusterScenarios.LostDisks.class)).endsWith("1 passed, 0 failed\n");
+    }
+
+    @Test
     @Tag("soak")
     void cutsHoldAcrossRestartsAndPauses() throws Exception {
         assertThat(runScenario(ClusterScenarios.DurableCuts.class)).endsWith("4 passed, 0 failed\n");

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,6 +23,7 @@ import kvctl.cluster.Cluster;
 import kvctl.cluster.LocalCluster;
 import kvctl.cluster.Storage;
 import kvctl.cluster.junit.ClusterExtension;
+import kvctl.cluster.local.ClusterDir;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Request;
@@ -62,6 +64,18 @@ final class ClusterScenarios {
             Response reply =
                     client.await(client.admin().faultsAsync(nodeId, new Request.ListFaults(), Duration.ofSeconds(60)));
             return ((Response.FaultsReply) reply).faults();
+        }
+    }
+
+    static final class LostDisks {
+        @Test
+        void restartIsRefused() throws IOException {
+            try (LocalCluster cluster = Cluster.start(1)) {
+                cluster.kill("n1");
+                ClusterDir.deleteTree(cluster.logFiles("n1").getFirst().getParent().getParent());
+
+                assertThatThrownBy(() -> cluster.restart("n1")).hasMessageContaining("would start empty");
+            }
         }
     }
 

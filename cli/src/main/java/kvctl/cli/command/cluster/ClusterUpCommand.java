@@ -536,7 +536,7 @@ public final class ClusterUpCommand implements Callable<Integer> {
         throw new UserException(
                 ExitCode.CONFIG,
                 "Cluster '" + plan.dir().name() + "' is already running (" + alive.size() + " of "
-                        + plan.nodeNames().size() + " nodes).",
+                        + plan.nodeNames().size() + " nodes)" + (hasSameJvmArgs ? "." : ", with other JVM arguments."),
                 hint + "; kvctl cluster down " + plan.dir().name()
                         + " stops it; --name NAME with --base-port auto starts a second cluster");
     }
