@@ -82,17 +82,17 @@ public final class ResultFiles {
      * @param file the file, or null if none was requested
      */
     public static void checkWritable(Kind kind, @Nullable Path file) {
-        checkWritable(file);
-        if (file != null && !isReplaceable(file, kind.startPattern)) {
+        if (file == null) {
+            return;
+        }
+        checkCanOpen(file);
+        if (!isReplaceable(file, kind.startPattern)) {
             throw new UserException(
                     ExitCode.CONFLICT, formatForeignFileError(file, kind), "choose another name, or delete the file");
         }
     }
 
-    public static void checkWritable(@Nullable Path file) {
-        if (file == null) {
-            return;
-        }
+    private static void checkCanOpen(Path file) {
         boolean existed = Files.exists(file);
         try {
             Files.newByteChannel(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)
@@ -120,27 +120,16 @@ public final class ResultFiles {
      * @return false if the file could not be written, or has received other content since {@link #checkWritable}
      */
     public static boolean write(Shell shell, Kind kind, @Nullable Path file, ContentWriter content) {
-        if (file != null && !isReplaceable(file, kind.startPattern)) {
-            shell.console().printErr(formatForeignFileError(file, kind));
-            return false;
-        }
-        return write(shell, "The " + kind.noun(), file, content);
-    }
-
-    /**
-     * Writes the file, then prints its location or the reason why it could not be written.
-     *
-     * @param description the subject of the printed sentence, such as {@code The report}
-     * @param file the file, or null if none was requested
-     * @return false if the file could not be written
-     */
-    public static boolean write(Shell shell, String description, @Nullable Path file, ContentWriter content) {
         if (file == null) {
             return true;
         }
+        if (!isReplaceable(file, kind.startPattern)) {
+            shell.console().printErr(formatForeignFileError(file, kind));
+            return false;
+        }
         try {
             content.write(file);
-            shell.output().printInfo(description + " is in " + file + ".");
+            shell.output().printInfo("The " + kind.noun() + " is in " + file + ".");
             return true;
         } catch (IOException e) {
             shell.console().printErr(formatWriteError(file, e));
