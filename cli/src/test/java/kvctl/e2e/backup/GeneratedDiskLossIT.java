@@ -227,7 +227,8 @@ final class GeneratedDiskLossIT {
     }
 
     private JsonNode recover() throws Exception {
-        List<String> command = new ArrayList<>(List.of("cluster", "recover", "--yes", "--partial", "--wait", "2m", "-o", "json"));
+        List<String> command =
+                new ArrayList<>(List.of("cluster", "recover", "--yes", "--partial", "--wait", "2m", "-o", "json"));
         if (plan.hasBackup()) {
             command.addAll(List.of("--backup", backup.toString()));
         }

@@ -72,7 +72,8 @@ final class ClusterScenarios {
         void restartIsRefused() throws IOException {
             try (LocalCluster cluster = Cluster.start(1)) {
                 cluster.kill("n1");
-                ClusterDir.deleteTree(cluster.logFiles("n1").getFirst().getParent().getParent());
+                ClusterDir.deleteTree(
+                        cluster.logFiles("n1").getFirst().getParent().getParent());
 
                 assertThatThrownBy(() -> cluster.restart("n1")).hasMessageContaining("would start empty");
             }

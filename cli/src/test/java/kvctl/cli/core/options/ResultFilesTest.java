@@ -39,7 +39,8 @@ final class ResultFilesTest {
     @ParameterizedTest
     @ValueSource(classes = {CheckCommand.class, BenchCommand.class})
     void reportReplacesEarlierReport(Class<?> command) throws IOException {
-        assertReplacedOnlyBy(Kind.REPORT, HtmlTemplate.load(command, "report.html").text());
+        assertReplacedOnlyBy(
+                Kind.REPORT, HtmlTemplate.load(command, "report.html").text());
     }
 
     @ParameterizedTest
