@@ -46,7 +46,6 @@
     <excludedTags>ci,soak</excludedTags>
     <integrationTags>short</integrationTags>
     <skipAloneTests>true</skipAloneTests>
-    <skipTests>false</skipTests>
     <!-- The page whose compiled script a build reuses if it is up to date. The larger test sets always compile it. -->
     <publishedPage>../examples/raft.html</publishedPage>
     <!-- The JVM options of every test process. Their access to sun.nio.ch and to native code is that of the shipped
@@ -346,8 +345,6 @@
           <configuration>
             <argLine>${test.jvm}</argLine>
             <forkCount>1</forkCount>
-            <!-- Failsafe itself ignores -DskipTests. -->
-            <skipTests>${skipTests}</skipTests>
             <groups>${integrationTags}</groups>
             <excludedGroups>${excludedTags}</excludedGroups>
             <trimStackTrace>false</trimStackTrace>
@@ -497,6 +494,20 @@
         <integrationTags/>
         <skipAloneTests>false</skipAloneTests>
         <publishedPage>none</publishedPage>
+      </properties>
+    </profile>
+    <profile>
+      <!-- Failsafe itself ignores -DskipTests. -->
+      <id>skip-tests</id>
+      <activation>
+        <property>
+          <name>skipTests</name>
+          <value>true</value>
+        </property>
+      </activation>
+      <properties>
+        <skipITs>true</skipITs>
+        <skipAloneTests>true</skipAloneTests>
       </properties>
     </profile>
   </profiles>
