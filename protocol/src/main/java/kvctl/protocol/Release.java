@@ -16,7 +16,8 @@ public record Release(String commit, int protocolVersion) {
             new Release("5ef4c032", 11),
             new Release("e324afd5", 12),
             new Release("dd0a4565", 13),
-            new Release("a79a1d0e", 14));
+            new Release("a79a1d0e", 14),
+            new Release("746c5c7b", 15));
 
     /** Returns the number by which the manual and the messages name this release. The oldest has 1. */
     public int number() {

@@ -12,10 +12,10 @@ final class LeastVersionTest {
     private static final int RELEASED_VERSION = Release.previous().protocolVersion();
 
     // Update these two constants only at a release.
-    private static final List<Integer> RELEASED_FEATURE_VERSIONS =
-            List.of(2, 3, 3, 4, 5, 6, 6, 7, 7, 7, 8, 9, 9, 10, 11, 11, 12, 12, 12, 13, 13, 13, 14, 14, 14);
+    private static final List<Integer> RELEASED_FEATURE_VERSIONS = List.of(
+            2, 3, 3, 4, 5, 6, 6, 7, 7, 7, 8, 9, 9, 10, 11, 11, 12, 12, 12, 13, 13, 13, 14, 14, 14, 15, 15, 15, 15);
     private static final String RELEASED_NAMES =
-            "GET|SCAN|PUT|APPEND|DELETE|CAS|CUT|DELAY|DROP|DUPLICATE|REORDER|CLOG|THROTTLE|(SLOW|FULL|FAILING)_DISK|CLOCK_(JUMP|RATE)";
+            "GET|SCAN|PUT|APPEND|DELETE|CAS|CUT|DELAY|DROP|DUPLICATE|REORDER|CLOG|THROTTLE|(SLOW|FULL|FAILING)_DISK|CLOCK_(JUMP|RATE)|SLOW_READS";
 
     @Test
     void newOperationsAndFaultsNeedAnUnreleasedVersion() {

@@ -75,6 +75,17 @@ final class OldReleaseDataIT {
         Path home = unzipHome("/release-28bc628d/home.zip");
         startCluster();
         assertKeysMatchListing(home.resolve("keys.ndjson"));
+
+        for (String prefix : List.of("flushed", "logged")) {
+            kvctl.run("delete", "--prefix", prefix, "--yes").assertSuccess();
+        }
+        kvctl.run(
+                        "restore",
+                        Path.of("src/test/resources/release-28bc628d/keys.backup")
+                                .toAbsolutePath()
+                                .toString())
+                .assertSuccess();
+        assertKeysMatchListing(home.resolve("keys.ndjson"), "version");
     }
 
     @Test
@@ -266,6 +277,26 @@ final class OldReleaseDataIT {
         assertKeysMatchListing(listing, "version");
     }
 
+    @Test
+    void writesOfAllProtocolsSurviveInTheDataTheCheckpointAndTheBackup() throws Exception {
+        Path home = unzipHome("/release-746c5c7b/home.zip");
+        startClusterOnFreePorts(home);
+        Path listing = home.resolve("keys.ndjson");
+        assertConfigurationMatches(home.resolve("configuration.json"));
+        replayIdempotentWrites("flushed", "19a2b3c4d5e-7c1e9a0b12345678");
+        replayIdempotentWrites("logged", "19a2b3c4d5f-7c1e9a0b12345678");
+        assertKeysMatchListing(listing);
+
+        kvctl.run("checkpoint", "restore", "flushed", "--yes", "--wait", "120s").assertSuccess();
+        assertKeysMatchListing(home.resolve("checkpoint-keys.ndjson"), "version");
+
+        for (String prefix : List.of("flushed", "{")) {
+            kvctl.run("delete", "--prefix", prefix, "--yes").assertSuccess();
+        }
+        kvctl.run("restore", home.resolve("keys.backup").toString()).assertSuccess();
+        assertKeysMatchListing(listing, "version");
+    }
+
     /** Starts a cluster that was created with the base port 41001, and changes only its ports. */
     private void startClusterOnFreePorts(Path home) throws Exception {
         String topology = Pattern.compile("port: 4100(\\d)")
@@ -378,7 +409,7 @@ final class OldReleaseDataIT {
                 .asLong();
     }
 
-    private static void unzipResource(String name, Path to) throws IOException {
+    static void unzipResource(String name, Path to) throws IOException {
         try (InputStream in = OldReleaseDataIT.class.getResourceAsStream(name);
                 ZipInputStream zip = new ZipInputStream(in)) {
             for (ZipEntry each = zip.getNextEntry(); each != null; each = zip.getNextEntry()) {

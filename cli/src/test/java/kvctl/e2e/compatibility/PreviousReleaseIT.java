@@ -24,6 +24,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Runs nodes of the previous release and of this build in one cluster. That release is built from the Git history unless
@@ -91,9 +93,13 @@ final class PreviousReleaseIT {
         }
     }
 
-    @Test
-    void rollingUpgradeAndRollbackUnderLoadLoseNoWriteAndFailNoRequest() throws Exception {
-        run(old, "cluster up --detach --wait 120s --base-port " + current.basePort());
+    @ParameterizedTest
+    @ValueSource(strings = {"balanced", "ring"})
+    void rollingUpgradeAndRollbackUnderLoadLoseNoWriteAndFailNoRequest(String placement) throws Exception {
+        String topology =
+                "{ nodes: 3, shards: 16, placement: %s, base_port: %d }".formatted(placement, current.basePort());
+        old.startCluster(
+                "-f", Files.writeString(home.resolve("demo.yaml"), topology).toString());
         assertThat(findOldNodes(3)).containsOnly(true);
         try (KvClient client = KvctlRunner.newClient(current.basePort())) {
             List<SequenceAppender> writers = IntStream.range(0, 8)

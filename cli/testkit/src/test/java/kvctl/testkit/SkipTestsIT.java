@@ -21,7 +21,9 @@ final class SkipTestsIT {
                 "-DskipTests",
                 "failsafe:integration-test");
         command.environment().remove("MAVEN_BASEDIR");
-        Process maven = command.directory(project.toFile()).redirectErrorStream(true).start();
-        assertThat(new String(maven.getInputStream().readAllBytes(), StandardCharsets.UTF_8)).contains("Tests are skipped");
+        Process maven =
+                command.directory(project.toFile()).redirectErrorStream(true).start();
+        assertThat(new String(maven.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+                .contains("Tests are skipped");
     }
 }
