@@ -10,13 +10,13 @@ import java.util.Map;
 import kvctl.cli.core.output.CapturedOutput;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.JsonWriter;
-import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.ClusterEffect;
 import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.ui.lesson.LessonCluster;
 import kvctl.cli.ui.lesson.ShellLessonCluster;
@@ -93,7 +93,12 @@ final class WebCommandRunner {
 
     private String[] parseCommandLine(String text) {
         Tokenizer.TokenizedLine line = Tokenizer.tokenize(text);
-        String[] args = CommandLineExecutor.stripPastedPrompt(line.args());
+        int prefixTokens = PastedPromptDetector.countPastedPrefixTokens(line.args());
+        if (prefixTokens > 0) { // Without its prefix, a pasted list of commands is a syntax error.
+            line = Tokenizer.tokenize(
+                    text.substring(line.tokens().get(prefixTokens).start()));
+        }
+        String[] args = line.args();
         if (line.state() != Tokenizer.LineState.COMPLETE || line.pipe() != null) {
             String problem =
                     line.error() == null ? "The command is not complete: is a quote still open?" : line.error();
