@@ -88,6 +88,7 @@ on_kvctl() { # SHARDS
   cat >"$work/topology.yaml" <<END
 cluster: libraries
 shards: $1
+redis_split_mset: true
 nodes:
   n1: { port: $port }
   n2: { port: $((port + 1)) }
