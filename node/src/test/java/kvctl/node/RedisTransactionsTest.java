@@ -1,5 +1,7 @@
 package kvctl.node;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -99,10 +101,22 @@ final class RedisTransactionsTest {
         try (Jedis jedis = connectJedis(2)) {
             long expiresAt = Long.parseLong(jedis.time().get(0)) + 5000;
             assertThat(jedis.expireAt("e", expiresAt)).isOne();
-            assertThat(jedis.expireTime("e")).isBetween(expiresAt - 1, expiresAt + 60);
+            assertThat(jedis.expireTime("e")).isEqualTo(expiresAt);
             assertThat(jedis.pexpire("e", 20)).isOne();
             await().atMost(Duration.ofSeconds(30)).until(() -> !jedis.exists("e"));
         }
+    }
+
+    /** A time that had been converted to a TTL would be off by the latency of the writes. */
+    @ParameterizedTest
+    @ValueSource(strings = {"set K 1 exat S", "set K 1 pxat S000", "getex K exat S", "getex K pxat S000", "expireat K S", "pexpireat K S000"})
+    void absoluteExpiryTimeStaysExact(String command) throws IOException {
+        String commands = "set K 1, " + command + ", incr K, append K 0, setbit K 7 1, set K 2 keepttl, copy K K2 replace,"
+                + " rename K2 K, pexpireat K S000 gt, pexpireat K S000 lt, pexpiretime K, expiretime K,"
+                + " pexpireat K S001 gt, pexpiretime K";
+
+        assertThat(runPipeline(commands.replace("K", "{at}").replace("S", "4000000000")))
+                .endsWith(":0 :0 :4000000000000 :4000000000 :1 :4000000000001");
     }
 
     @Test

@@ -489,7 +489,7 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         for (Write write : writes) {
             String problem = Limits.validateWrite(write.key(), write.value());
             boolean keepsTtl = write.action() == Action.PUT && write.number() == KEEP_TTL;
-            if (problem == null && write.action() != Action.INCR && !keepsTtl) {
+            if (problem == null && write.action() != Action.INCR && !keepsTtl && !AbsoluteExpiry.isUsedBy(write)) {
                 problem = Limits.validateTtl(write.number());
             }
             if (problem != null) {

@@ -1,5 +1,6 @@
 package kvctl.node.core;
 
+import java.util.function.LongSupplier;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -263,6 +264,11 @@ public final class NodeCore {
     public NodeCore withEagerFirstElection() {
         replicaManager.enableEagerFirstElection();
         return this;
+    }
+
+    /** Sets the source of the Unix time for absolute expiry times. The default, for simulations, is the replica clock. */
+    public void setWallClock(LongSupplier unixMs) {
+        replicaManager.setWallClock(unixMs);
     }
 
     /** Changes the poll interval of automatic placement, for use in simulations. An interval of 0 turns it off. */

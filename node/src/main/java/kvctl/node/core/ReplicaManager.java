@@ -1,5 +1,6 @@
 package kvctl.node.core;
 
+import java.util.function.LongSupplier;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -97,6 +98,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
     private final WatchEventBuffer events;
     private final MemoryShare watchMemory;
     private long nowMs;
+    private LongSupplier wallClock = this::nowMs;
 
     ReplicaManager(
             Topology topology,
@@ -383,6 +385,11 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         startReplica(groupId, initial == null ? assignment.initialNodeIds() : initial.nodeIds(), nowMs);
     }
 
+    void setWallClock(LongSupplier unixMs) {
+        wallClock = unixMs;
+        machines.values().forEach(machine -> machine.setWallClock(unixMs));
+    }
+
     private void startReplica(int groupId, List<Integer> initialNodeIds, long nowMs) {
         StateMachine machine;
         if (groupId == ShardMap.CONTROLLER) {
@@ -396,6 +403,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
                     events,
                     this::nowMs,
                     limits.sessionsPerShard());
+            kv.setWallClock(wallClock);
             machines.put(groupId, kv);
             machine = kv;
         }

@@ -1,5 +1,6 @@
 package kvctl.node.core;
 
+import kvctl.protocol.AbsoluteExpiry;
 import java.util.List;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
@@ -236,7 +237,8 @@ final class WriteHandler implements RequestCallback.Handler {
         int groupId =
                 restore.shardId() < groups.shardCount() ? groups.groupIdForShard(restore.shardId()) : ShardMap.NO_GROUP;
         boolean hasTtls = Response.Row.anyEnds(restore.rows());
-        Refused rejection = groups.checkNodesSupport(Feature.RESTORE_WITH_NEW_VERSIONS);
+        boolean isAbsolute = AbsoluteExpiry.isUsedBy(restore.rows());
+        Refused rejection = isAbsolute ? versionGate.checkAbsoluteExpiry() : groups.checkNodesSupport(Feature.RESTORE_WITH_NEW_VERSIONS);
         if (rejection == null) {
             rejection = checkWritable(groupId, restore.shardId(), false);
         }
@@ -247,9 +249,9 @@ final class WriteHandler implements RequestCallback.Handler {
                     pending,
                     groupId,
                     restore.shardId(),
-                    stampMs -> RestoreCommand.encode(restore, groups.shardCount(), stampMs));
+                    stampMs -> RestoreCommand.encode(restore, groups.shardCount(), stampMs, issueWallClock(groupId, restore.shardId(), isAbsolute)));
         } else {
-            propose(pending, groupId, () -> RestoreCommand.encode(restore, groups.shardCount(), 0));
+            propose(pending, groupId, () -> RestoreCommand.encode(restore, groups.shardCount(), 0, 0));
         }
     }
 
@@ -305,11 +307,18 @@ final class WriteHandler implements RequestCallback.Handler {
                     pending,
                     groupId,
                     shardId,
-                    stampMs -> upgrades.wrapCommandIfUpgradeDue(
-                            groupId, shardId, new TxnCommand(shardId, transact.tag(), stampMs, logged).encode(), true));
+                    stampMs -> {
+                long wallClockMs = issueWallClock(groupId, shardId, AbsoluteExpiry.isUsedBy(txn));
+                byte[] command = new TxnCommand(shardId, transact.tag(), stampMs, wallClockMs, logged).encode();
+                return upgrades.wrapCommandIfUpgradeDue(groupId, shardId, command, true);
+            });
         } else {
             pending.respond(rejection);
         }
+    }
+
+    private long issueWallClock(int groupId, int shardId, boolean usesAbsoluteExpiry) {
+        return groups.stateMachine(groupId).shardClocks().issueWallClock(shardId, usesAbsoluteExpiry);
     }
 
     /**

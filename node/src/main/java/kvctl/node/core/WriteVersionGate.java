@@ -1,5 +1,7 @@
 package kvctl.node.core;
 
+import kvctl.node.kv.KvStateMachine;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.node.control.ControlMessageSender;
 import kvctl.protocol.Feature;
 import kvctl.protocol.Hello;
@@ -33,7 +35,21 @@ final class WriteVersionGate {
         for (Txn.Write write : txn.writes()) {
             version = Math.max(version, leastVersionOf(write.action()));
         }
-        return check(version, Feature.TRANSACTIONS.version());
+        return AbsoluteExpiry.isUsedBy(txn) ? checkAbsoluteExpiry() : check(version, Feature.TRANSACTIONS.version());
+    }
+
+    /**
+     * Returns the rejection of a write with an absolute expiry time, or null if it may be proposed. A node that has not
+     * connected blocks it only in a cluster that an older release has created, and only until the first such write.
+     */
+    @Nullable
+    Refused checkAbsoluteExpiry() {
+        int version = Feature.ABSOLUTE_EXPIRY.version();
+        ReplicaManager replicas = groups.replicaManager();
+        boolean isVersionRequired = replicas.wasBootstrappedWithProtocolAtLeast(version)
+                || replicas.stateMachinesByGroup().values().stream()
+                        .anyMatch(machine -> machine.minVersion() >= version);
+        return groups.checkNodesSupport(Feature.ABSOLUTE_EXPIRY, isVersionRequired);
     }
 
     private static int leastVersionOf(Txn.Action action) {

@@ -1,5 +1,8 @@
 package kvctl.node.kv;
 
+import java.util.function.Predicate;
+import kvctl.storage.common.RowVisitor;
+import kvctl.protocol.AbsoluteExpiry;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -22,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A key is expired as soon as the shard clock reaches its expiry time. Its row is deleted then or later, because
  * each log entry deletes only a bounded number of rows (HAZARDS T3). To find those rows, the expiry index (the table
  * {@code ends}) has an empty row for each key with a TTL, keyed by shard (2 bytes), expiry time (8 bytes) and key.
+ * An {@link AbsoluteExpiry} refers to the shard's wall clock instead. These sort after all others, so each shard's
+ * index consists of two ranges, which are swept separately.
  */
 final class KeyTable {
     private static final int EXPIRY_OFFSET = ShardMetadata.PREFIX_BYTES;
@@ -74,7 +79,7 @@ final class KeyTable {
     /** Returns the row of a key, or null if the key does not exist or has expired. */
     byte @Nullable [] read(ShardMetadata shard, byte[] key) {
         byte[] row = readStoredRow(key);
-        return KvRowCodec.expiryMs(row) <= shard.timeMs ? null : row;
+        return shard.isExpired(KvRowCodec.expiryMs(row)) ? null : row;
     }
 
     /**
@@ -83,7 +88,7 @@ final class KeyTable {
      */
     byte @Nullable [] readForUpdate(ShardMetadata shard, byte[] key) {
         byte[] row = readStoredRow(key);
-        if (KvRowCodec.expiryMs(row) > shard.timeMs) {
+        if (!shard.isExpired(KvRowCodec.expiryMs(row))) {
             return row;
         }
         deleteExpired(shard, key, row);
@@ -183,9 +188,27 @@ final class KeyTable {
      * from the first key with that expiry time would have to skip all the rows that were just deleted (HAZARDS T3).
      */
     private static byte[] firstIndexKey(ShardMetadata shard) {
-        return shard.local.nextExpiryKey != null
-                ? shard.local.nextExpiryKey
-                : expiryIndexKey(shard.keyPrefix(), shard.nextExpiryMs);
+        return firstIndexKey(shard, shard.nextExpiryMs == KvRowCodec.NO_EXPIRY);
+    }
+
+    private static byte[] firstIndexKey(ShardMetadata shard, boolean isAbsolute) {
+        byte[] stopKey = isAbsolute ? shard.local.nextAbsoluteExpiryKey : shard.local.nextExpiryKey;
+        return stopKey != null ? stopKey : expiryIndexKey(shard.keyPrefix(), nextExpiry(shard, isAbsolute));
+    }
+
+    private static long nextExpiry(ShardMetadata shard, boolean isAbsolute) {
+        return isAbsolute ? shard.nextAbsoluteExpiry : shard.nextExpiryMs;
+    }
+
+    /** Records where one range of the index begins. {@code indexKey} is null unless a sweep has stopped there. */
+    private static void setNextExpiry(ShardMetadata shard, boolean isAbsolute, long expiryMs, byte @Nullable [] indexKey) {
+        if (isAbsolute) {
+            shard.nextAbsoluteExpiry = expiryMs;
+            shard.local.nextAbsoluteExpiryKey = indexKey;
+        } else {
+            shard.nextExpiryMs = expiryMs;
+            shard.local.nextExpiryKey = indexKey;
+        }
     }
 
     /**
@@ -318,9 +341,9 @@ final class KeyTable {
             if (shard.local.expiringKeys != null) {
                 shard.local.expiringKeys.add(indexKey, KEY_OFFSET, maxFilterBytes(shard));
             }
-            if (newExpiryMs <= shard.nextExpiryMs) {
-                shard.nextExpiryMs = newExpiryMs;
-                shard.local.nextExpiryKey = null;
+            boolean isAbsolute = AbsoluteExpiry.isAbsolute(newExpiryMs);
+            if (newExpiryMs <= nextExpiry(shard, isAbsolute)) {
+                setNextExpiry(shard, isAbsolute, newExpiryMs, null);
             }
         }
     }
@@ -334,26 +357,32 @@ final class KeyTable {
     }
 
     /**
-     * Deletes the rows of up to {@code maxRows} expired keys, earliest expiry first, and updates the shard's next
-     * expiry time.
+     * Deletes the rows of up to {@code maxRows} expired keys in each range of the index, earliest expiry first, and
+     * updates the shard's next expiry times.
      */
     void sweepExpired(ShardMetadata shard, int maxRows) {
-        if (!shard.hasExpiringKeys()) {
+        sweepExpired(shard, false, maxRows);
+        sweepExpired(shard, true, maxRows);
+    }
+
+    private void sweepExpired(ShardMetadata shard, boolean isAbsolute, int maxRows) {
+        if (nextExpiry(shard, isAbsolute) == KvRowCodec.NO_EXPIRY) {
             return;
         }
         List<byte[]> earliest = new ArrayList<>();
-        expiryIndex.scan(firstIndexKey(shard), shard.limitToShard((indexKey, row) -> {
+        Predicate<byte[]> isPastRange = indexKey -> !shard.containsRowKey(indexKey)
+                || AbsoluteExpiry.isAbsolute(expiryMsFromIndexKey(indexKey)) != isAbsolute;
+        expiryIndex.scan(firstIndexKey(shard, isAbsolute), RowVisitor.until(isPastRange, (indexKey, row) -> {
             rows.verifyChecksum(indexKey, row);
             earliest.add(indexKey);
-            return earliest.size() <= maxRows && expiryMsFromIndexKey(indexKey) <= shard.timeMs;
+            return earliest.size() <= maxRows && shard.isExpired(expiryMsFromIndexKey(indexKey));
         }));
-        shard.nextExpiryMs = KvRowCodec.NO_EXPIRY;
+        setNextExpiry(shard, isAbsolute, KvRowCodec.NO_EXPIRY, null);
         long bytes = 0;
         for (int i = 0; i < earliest.size(); i++) {
             byte[] indexKey = earliest.get(i);
-            if (i == maxRows || bytes >= MAX_SWEEP_BYTES || expiryMsFromIndexKey(indexKey) > shard.timeMs) {
-                shard.nextExpiryMs = expiryMsFromIndexKey(indexKey);
-                shard.local.nextExpiryKey = indexKey;
+            if (i == maxRows || bytes >= MAX_SWEEP_BYTES || !shard.isExpired(expiryMsFromIndexKey(indexKey))) {
+                setNextExpiry(shard, isAbsolute, expiryMsFromIndexKey(indexKey), indexKey);
                 return;
             }
             byte[] key = ShardMetadata.rowKey(shard.id, Arrays.copyOfRange(indexKey, KEY_OFFSET, indexKey.length));

@@ -1,5 +1,6 @@
 package kvctl.node.kv;
 
+import kvctl.protocol.AbsoluteExpiry;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
@@ -31,7 +32,7 @@ final class KvRowCodec {
     /**
      * Encodes a key-value row.
      *
-     * @param expiryMs the expiry time on the clock of the key's shard, or {@link #NO_EXPIRY}
+     * @param expiryMs the expiry time on the clock of the key's shard, an {@link AbsoluteExpiry}, or {@link #NO_EXPIRY}
      */
     byte[] encodeRow(byte[] key, long version, long expiryMs, byte[] value) {
         int offset = expiryMs == NO_EXPIRY ? HEADER_BYTES : HEADER_BYTES + Long.BYTES;
@@ -92,8 +93,13 @@ final class KvRowCodec {
      * Returns the remaining TTL to report to a client for a key that has not expired: at least 1 ms, or 0 if the key
      * has no TTL.
      */
-    static long remainingTtlMs(byte[] row, long timeMs) {
-        return expiryMs(row) == NO_EXPIRY ? 0 : Math.max(1, expiryMs(row) - timeMs);
+    static long remainingTtlMs(byte[] row, long timeMs, long wallClockMs) {
+        return expiryMs(row) == NO_EXPIRY ? 0 : Math.max(1, remainingMs(expiryMs(row), timeMs, wallClockMs));
+    }
+
+    /** Returns the time until a stored expiry time, on the shard clock or the wall clock, whichever it refers to. */
+    static long remainingMs(long expiryMs, long timeMs, long wallClockMs) {
+        return AbsoluteExpiry.isAbsolute(expiryMs) ? AbsoluteExpiry.decode(expiryMs) - wallClockMs : expiryMs - timeMs;
     }
 
     /**

@@ -49,6 +49,7 @@ public final class KvStateMachine implements StateMachine {
 
     private final LongSupplier nowMs;
 
+    private LongSupplier wallClock;
     private long lastApplied;
     private long lastAppliedTerm;
     private long migrationStepCount;
@@ -78,6 +79,7 @@ public final class KvStateMachine implements StateMachine {
             int sessionsPerShard) {
 
         this.nowMs = nowMs;
+        this.wallClock = nowMs;
 
         this.tables = tables;
         this.initialShards = new TreeSet<>(initialShards);
@@ -92,6 +94,12 @@ public final class KvStateMachine implements StateMachine {
         writes = new WriteApplier(groupId, shards, sessions, keys, changeLog, nowMs);
         reader = new ShardReader(groupId, tables, shards, keys, counts, nowMs);
         reloadIfTablesReplaced();
+    }
+
+    /** Sets the source of the Unix time, which is used like the node's clock, and defaults to that clock. */
+    public void setWallClock(LongSupplier unixMs) {
+        wallClock = unixMs;
+        reader.setWallClock(unixMs);
     }
 
     /** Reloads all in-memory state from the tables if they have been replaced, for example by a snapshot. */
@@ -207,7 +215,7 @@ public final class KvStateMachine implements StateMachine {
     /** Returns this replica's estimates of the current time on each shard's replicated clock, by which keys expire. */
     public ShardClocks shardClocks() {
         reloadIfTablesReplaced();
-        return new ShardClocks(shards, keys, lastAppliedTerm, nowMs.getAsLong());
+        return new ShardClocks(shards, keys, lastAppliedTerm, nowMs.getAsLong(), wallClock.getAsLong());
     }
 
     /**
@@ -276,6 +284,9 @@ public final class KvStateMachine implements StateMachine {
     /** Returns a protocol version that suffices to read the tables, regardless of the entries that produced them. */
     public int minVersion() {
         reloadIfTablesReplaced();
+        if (shards.all().stream().anyMatch(ShardMetadata::hasWallClock)) {
+            return Feature.ABSOLUTE_EXPIRY.version();
+        }
         boolean isCancelling =
                 shards.all().stream().anyMatch(shard -> shard.dropping && shard.status != ShardState.Status.FROZEN);
         return (isCancelling ? Feature.MIGRATION_AMENDMENTS : Feature.SHARD_UPGRADE).version();

@@ -44,6 +44,9 @@ final class LocalShardState {
      */
     byte @Nullable [] nextExpiryKey;
 
+    /** The counterpart of {@link #nextExpiryKey} for absolute expiry times. */
+    byte @Nullable [] nextAbsoluteExpiryKey;
+
     /** The keys that may have a TTL, or null until a put needs to know them. */
     @Nullable
     ExpiringKeyFilter expiringKeys;

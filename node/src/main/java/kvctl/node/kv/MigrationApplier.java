@@ -206,6 +206,11 @@ final class MigrationApplier {
                     shard.isUpgraded = true;
                     shard.versionFloor = versionFloor;
                 }
+
+                @Override
+                public void visitWallClock(long wallClockMs) {
+                    shard.wallClockMs = wallClockMs;
+                }
             });
         } catch (ProtocolException e) {
             throw new IllegalStateException("cannot decode the shard chunk in a log entry: " + e.getMessage(), e);

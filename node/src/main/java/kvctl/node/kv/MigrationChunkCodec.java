@@ -27,6 +27,7 @@ final class MigrationChunkCodec {
     private static final int COUNTERS = 5;
     private static final int TIME = 6;
     private static final int UPGRADED = 7;
+    private static final int WALL_CLOCK = ShardChunk.WALL_CLOCK_RECORD;
 
     /**
      * Receives the decoded records of a chunk. A {@code plainKey} has no shard prefix, and a null {@code row} means
@@ -54,6 +55,9 @@ final class MigrationChunkCodec {
          * format of protocol version 6 have this record, which follows the counters.
          */
         void visitMinKeyVersion(long versionFloor);
+
+        /** Receives the wall clock of a shard that has used absolute expiry times. It begins each of its chunks. */
+        void visitWallClock(long wallClockMs);
     }
 
     private MigrationChunkCodec() {}
@@ -64,6 +68,13 @@ final class MigrationChunkCodec {
 
     static void writeSession(BytesWriter out, byte[] key, byte @Nullable [] row) {
         writeRecord(out, row == null ? DELETED_SESSION : SESSION, key, row);
+    }
+
+    static void writeWallClockIfUsed(BytesWriter out, ShardMetadata shard) {
+        if (shard.hasWallClock()) {
+            out.u8(WALL_CLOCK);
+            out.varint(shard.wallClockMs);
+        }
     }
 
     static void writeShardMetadata(BytesWriter out, ShardMetadata shard, ShardCounts.Totals exactTotals) {
@@ -118,6 +129,7 @@ final class MigrationChunkCodec {
                 case COUNTERS -> visitor.visitShardCounters(in);
                 case TIME -> visitor.visitClockAndWatchEvents(in.varint(), readWatchEvents(in));
                 case UPGRADED -> visitor.visitMinKeyVersion(in.varint());
+                case WALL_CLOCK -> visitor.visitWallClock(in.varint());
                 default -> throw new ProtocolException("unknown chunk record type " + kind);
             }
         }

@@ -40,6 +40,9 @@ final class MigrationChunkReader {
     private final ShardCounts counts;
     private final DiskWaitTimer chunkTimer;
 
+    /** The offset of the first row in the chunk that is being read. */
+    private int firstRowOffset;
+
     MigrationChunkReader(GroupTables tables, MigrationChangeLog changeLog, KvRowCodec rows, ShardCounts counts) {
         this.kv = tables.table("kv");
         this.sessions = tables.table("sessions");
@@ -80,6 +83,8 @@ final class MigrationChunkReader {
         // The row that exceeds the limit is written before it is removed.
         BytesWriter out = new BytesWriter((int) (ShardChunk.CRC_BYTES + expectedBytes + expectedBytes / 8));
         out.u32(0);
+        MigrationChunkCodec.writeWallClockIfUsed(out, shard);
+        firstRowOffset = out.size();
         MigrationCursor cursor = from;
         if (cursor.phase() != MigrationCursor.Phase.CHANGES) {
             // The rows read from this replica include the changes that it has applied, so the catch-up phase can skip
@@ -216,7 +221,7 @@ final class MigrationChunkReader {
      * {@code maxBytes} or its time limit. The first record of a chunk is never removed.
      */
     private boolean removeRecordIfChunkTooLarge(BytesWriter out, int start, int maxBytes) {
-        boolean tooLarge = start > ShardChunk.CRC_BYTES && (out.size() > maxBytes || chunkTimer.isExpired());
+        boolean tooLarge = start > firstRowOffset && (out.size() > maxBytes || chunkTimer.isExpired());
         if (tooLarge) {
             out.truncate(start);
         }

@@ -1,5 +1,6 @@
 package kvctl.node.kv;
 
+import kvctl.protocol.AbsoluteExpiry;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -48,15 +49,20 @@ final class ScanPageReader implements RowVisitor {
      * @param prefix the key prefix, including the shard prefix
      * @param expiryCutoffMs keys whose expiry time is at or before this time are skipped
      * @param timeMs the shard time from which remaining TTLs are calculated
+     * @param wallClockMs the Unix time that serves both purposes for absolute expiry times
+     * @param reportsAbsoluteExpiry whether a row reports such a time as it is, instead of the remaining TTL
      */
-    record ShardRange(byte[] prefix, long expiryCutoffMs, long timeMs, long versionFloor) {
+    record ShardRange(byte[] prefix, long expiryCutoffMs, long timeMs, long wallClockMs, boolean reportsAbsoluteExpiry, long versionFloor) {
         boolean isExpired(byte[] row) {
-            return KvRowCodec.expiryMs(row) <= expiryCutoffMs;
+            return KvRowCodec.remainingMs(KvRowCodec.expiryMs(row), expiryCutoffMs, wallClockMs) <= 0;
         }
 
         /** Returns the TTL to report for a row that has not expired. */
         long ttlMs(byte[] row) {
-            return KvRowCodec.remainingTtlMs(row, timeMs);
+            long expiryMs = KvRowCodec.expiryMs(row);
+            return reportsAbsoluteExpiry && AbsoluteExpiry.isAbsolute(expiryMs)
+                    ? expiryMs
+                    : KvRowCodec.remainingTtlMs(row, timeMs, wallClockMs);
         }
 
         boolean contains(byte[] key) {

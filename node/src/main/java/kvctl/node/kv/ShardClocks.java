@@ -1,5 +1,6 @@
 package kvctl.node.kv;
 
+import kvctl.protocol.AbsoluteExpiry;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.node.kv.command.ClockTickCommand;
@@ -20,17 +21,19 @@ public final class ShardClocks {
     private final KeyTable keys;
     private final long term;
     private final long nowMs;
+    private final long wallClockMs;
 
     /**
      * Captures the shard clocks at {@code nowMs} on the node's clock.
      *
      * @param term the term of the last applied entry
      */
-    ShardClocks(ShardMetadataTable shards, KeyTable keys, long term, long nowMs) {
+    ShardClocks(ShardMetadataTable shards, KeyTable keys, long term, long nowMs, long wallClockMs) {
         this.shards = shards;
         this.keys = keys;
         this.term = term;
         this.nowMs = nowMs;
+        this.wallClockMs = wallClockMs;
     }
 
     /**
@@ -44,11 +47,20 @@ public final class ShardClocks {
     }
 
     /**
+     * Returns the Unix time for a log entry that is proposed now, or 0 if the entry needs none.
+     *
+     * @param usesAbsoluteExpiry whether the entry itself contains an absolute expiry time
+     */
+    public long issueWallClock(int shardId, boolean usesAbsoluteExpiry) {
+        return usesAbsoluteExpiry || shards.getOrDefault(shardId).hasAbsoluteExpiries() ? Math.max(1, wallClockMs) : 0;
+    }
+
+    /**
      * Encodes a command that advances the shard clock to the current time and deletes at most {@code maxRows} expired
      * keys. The precondition of {@link #issueTimestamp} applies.
      */
     public byte[] encodeClockTick(int shardId, int maxRows) {
-        return new ClockTickCommand(shardId, issueTimestamp(shardId), maxRows).encode();
+        return new ClockTickCommand(shardId, issueTimestamp(shardId), maxRows, issueWallClock(shardId, false)).encode();
     }
 
     /** Returns whether the shard has ever applied a timestamp or has keys with a TTL. */
@@ -62,19 +74,22 @@ public final class ShardClocks {
      */
     public boolean isAnyExpiryOverdue(int shardId, List<byte[]> plainKeys) {
         ShardMetadata shard = shards.getOrDefault(shardId);
-        long timeMs = shard.estimateShardClockMs(nowMs);
-        if (shard.nextExpiryMs > timeMs || !shard.isServed()) {
+        if (!shard.isServed() || !(isDue(shard, shard.nextExpiryMs) || isDue(shard, shard.nextAbsoluteExpiry))) {
             return false;
         }
         long bytes = 0;
         for (int i = 0; i < plainKeys.size() && bytes <= Limits.MAX_TXN_ACCESSED_BYTES; i++) {
             byte[] row = keys.read(shard, ShardMetadata.rowKey(shardId, plainKeys.get(i)));
-            if (KvRowCodec.expiryMs(row) <= timeMs) {
+            if (isDue(shard, KvRowCodec.expiryMs(row))) {
                 return true;
             }
             bytes += keys.rowBytes(shard, plainKeys.get(i));
         }
         return false;
+    }
+
+    private boolean isDue(ShardMetadata shard, long expiryMs) {
+        return KvRowCodec.remainingMs(expiryMs, shard.estimateShardClockMs(nowMs), wallClockMs) <= 0;
     }
 
     /**
@@ -83,12 +98,12 @@ public final class ShardClocks {
      */
     public long remainingTtlMs(int shardId, byte[] key) {
         ShardMetadata shard = shards.getOrDefault(shardId);
-        return KvRowCodec.expiryMs(keys.read(shard, ShardMetadata.rowKey(shardId, key))) - shard.timeMs;
+        return shard.remainingMs(KvRowCodec.expiryMs(keys.read(shard, ShardMetadata.rowKey(shardId, key))));
     }
 
     /** Returns whether any shard has rows that had expired by its last timestamp and await deletion. */
     public boolean hasExpiredRows() {
-        return shards.shardsWithExpiringKeys().stream().anyMatch(shard -> shard.nextExpiryMs <= shard.timeMs);
+        return shards.shardsWithExpiringKeys().stream().anyMatch(ShardMetadata::hasExpiredRows);
     }
 
     /** Returns the ids of the shards whose clock must be advanced now by a tick command. */
@@ -118,10 +133,16 @@ public final class ShardClocks {
      * Returns the time on the node's clock at which the shard's next clock tick command is due. Periodic ticks are
      * aligned across shards, so that they share one disk write.
      */
-    private static long tickDueMs(ShardMetadata shard) {
+    private long tickDueMs(ShardMetadata shard) {
         long lastTimestampMs = shard.timeMs - shard.local.clockOffsetMs;
-        return Math.min(
-                shard.nextExpiryMs - shard.local.clockOffsetMs,
-                (Math.floorDiv(lastTimestampMs, TIMESTAMP_INTERVAL_MS) + 1) * TIMESTAMP_INTERVAL_MS);
+        long dueMs = (Math.floorDiv(lastTimestampMs, TIMESTAMP_INTERVAL_MS) + 1) * TIMESTAMP_INTERVAL_MS;
+        if (shard.nextExpiryMs != KvRowCodec.NO_EXPIRY) {
+            dueMs = Math.min(dueMs, shard.nextExpiryMs - shard.local.clockOffsetMs);
+        }
+        if (shard.hasAbsoluteExpiries()) {
+            long waitMs = AbsoluteExpiry.decode(shard.nextAbsoluteExpiry) - Math.max(wallClockMs, shard.wallClockMs);
+            dueMs = Math.min(dueMs, nowMs + waitMs);
+        }
+        return dueMs;
     }
 }

@@ -1,5 +1,6 @@
 package kvctl.node.kv;
 
+import kvctl.protocol.AbsoluteExpiry;
 import java.util.Locale;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
@@ -30,6 +31,9 @@ final class ShardMetadata {
      * version set by a checkpoint restore.
      */
     private static final int FORMAT_UPGRADED = 3;
+
+    /** The row format of a shard that has used absolute expiry times, which exist since protocol version 16. */
+    private static final int FORMAT_WITH_WALL_CLOCK = 4;
 
     private static final ShardState.Status[] STATUSES = ShardState.Status.values();
     private static final byte[] EMPTY = new byte[0];
@@ -92,8 +96,14 @@ final class ShardMetadata {
      */
     long timeMs;
 
-    /** A lower bound on the expiry times of the stored keys. All rows with an earlier expiry time have been deleted. */
+    /** A lower bound on the expiry times of the keys with a relative TTL. All such rows that precede it are deleted. */
     long nextExpiryMs = KvRowCodec.NO_EXPIRY;
+
+    /** The Unix time in the last log entry that had one, or 0. Keys with an {@link AbsoluteExpiry} expire by it. */
+    long wallClockMs;
+
+    /** The counterpart of {@link #nextExpiryMs} for absolute expiry times, in their encoded form. */
+    long nextAbsoluteExpiry = KvRowCodec.NO_EXPIRY;
 
     ShardMetadata(int id) {
         this.id = id;
@@ -134,7 +144,41 @@ final class ShardMetadata {
 
     /** Returns whether the shard may contain a key with a TTL. */
     boolean hasExpiringKeys() {
-        return nextExpiryMs != KvRowCodec.NO_EXPIRY;
+        return nextExpiryMs != KvRowCodec.NO_EXPIRY || hasAbsoluteExpiries();
+    }
+
+    /** Returns whether the shard may contain a key with an absolute expiry time. */
+    boolean hasAbsoluteExpiries() {
+        return nextAbsoluteExpiry != KvRowCodec.NO_EXPIRY;
+    }
+
+    /** Returns whether the shard has ever used absolute expiry times, which older releases cannot read. */
+    boolean hasWallClock() {
+        return wallClockMs > 0;
+    }
+
+    /** Returns the time from the last applied entry until a stored expiry time, which is not positive once it is due. */
+    long remainingMs(long expiryMs) {
+        return KvRowCodec.remainingMs(expiryMs, timeMs, wallClockMs);
+    }
+
+    boolean isExpired(long expiryMs) {
+        return remainingMs(expiryMs) <= 0;
+    }
+
+    /** Returns whether the shard may have rows that have expired and await deletion. */
+    boolean hasExpiredRows() {
+        return isExpired(nextExpiryMs) || isExpired(nextAbsoluteExpiry);
+    }
+
+    /**
+     * Adopts the Unix time of a log entry, unless that is 0. The time may go back, so that one wrong clock does not
+     * expire all future keys, but not while that would revive an expired key.
+     */
+    void setWallClock(long unixMs) {
+        if (unixMs > wallClockMs || (unixMs > 0 && !isExpired(nextAbsoluteExpiry))) {
+            wallClockMs = unixMs;
+        }
     }
 
     /**
@@ -161,9 +205,12 @@ final class ShardMetadata {
 
     /**
      * Returns the expiry time of a key that is written now with the given TTL. A TTL of 0 means that the key does not
-     * expire.
+     * expire, and an absolute time is stored as it is.
      */
     long expiryForTtl(long ttlMs) {
+        if (AbsoluteExpiry.isAbsolute(ttlMs)) {
+            return ttlMs;
+        }
         return ttlMs == 0 ? KvRowCodec.NO_EXPIRY : timeMs + ttlMs;
     }
 
@@ -221,8 +268,19 @@ final class ShardMetadata {
         return rowKey[0] == (byte) (id >>> 8) && rowKey[1] == (byte) id;
     }
 
+    /** Returns the oldest row format that can hold the shard's state. */
+    private int chooseFormat() {
+        if (hasWallClock()) {
+            return FORMAT_WITH_WALL_CLOCK;
+        } else if (isUpgraded) {
+            return FORMAT_UPGRADED;
+        }
+        return hasUsedTimestampsOrTtls() ? FORMAT_WITH_TIME : FORMAT;
+    }
+
     void writeTo(BytesWriter out) {
-        out.u8(isUpgraded ? FORMAT_UPGRADED : hasUsedTimestampsOrTtls() ? FORMAT_WITH_TIME : FORMAT);
+        int format = chooseFormat();
+        out.u8(format);
         out.u8(status.ordinal());
         out.varint(configNumber);
         out.varint(peerGroupId);
@@ -232,19 +290,24 @@ final class ShardMetadata {
         out.varint(lastChangeNumber);
         out.bool(dropping);
         encodeCounters(out, local.tally.totalsForSummaryRow());
-        if (isUpgraded || hasUsedTimestampsOrTtls()) {
+        if (format >= FORMAT_WITH_TIME) {
             out.varint(timeMs);
             out.varint(nextExpiryMs);
         }
-        if (isUpgraded) {
+        if (format >= FORMAT_UPGRADED) {
             out.varint(versionFloor);
+        }
+        if (format == FORMAT_WITH_WALL_CLOCK) {
+            out.bool(isUpgraded);
+            out.varint(wallClockMs);
+            out.varint(nextAbsoluteExpiry);
         }
     }
 
     static ShardMetadata readFrom(byte[] key, BytesReader in) throws ProtocolException {
         ShardMetadata shard = new ShardMetadata((key[0] & 0xff) << 8 | key[1] & 0xff);
         int format = in.u8();
-        if (format < FORMAT || format > FORMAT_UPGRADED) {
+        if (format < FORMAT || format > FORMAT_WITH_WALL_CLOCK) {
             throw new ProtocolException("it was written by an incompatible release");
         }
         shard.status = STATUSES[in.varint(STATUSES.length - 1)];
@@ -260,9 +323,14 @@ final class ShardMetadata {
             shard.timeMs = in.varint();
             shard.nextExpiryMs = in.varint();
         }
-        if (format == FORMAT_UPGRADED) {
+        if (format >= FORMAT_UPGRADED) {
             shard.isUpgraded = true;
             shard.versionFloor = in.varint();
+        }
+        if (format == FORMAT_WITH_WALL_CLOCK) {
+            shard.isUpgraded = in.bool();
+            shard.wallClockMs = in.varint();
+            shard.nextAbsoluteExpiry = in.varint();
         }
         in.end();
         return shard;
@@ -298,6 +366,8 @@ final class ShardMetadata {
         sessionFloorRandom = 0;
         timeMs = 0;
         nextExpiryMs = KvRowCodec.NO_EXPIRY;
+        wallClockMs = 0;
+        nextAbsoluteExpiry = KvRowCodec.NO_EXPIRY;
         local.expiringKeys = null;
     }
 }

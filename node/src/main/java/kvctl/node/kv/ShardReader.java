@@ -1,5 +1,6 @@
 package kvctl.node.kv;
 
+import kvctl.protocol.AbsoluteExpiry;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -37,6 +38,7 @@ public final class ShardReader {
     private final KeyTable keys;
     private final ShardCounts counts;
     private final LongSupplier nowMs;
+    private LongSupplier wallClock;
     private long totalBytesServed;
 
     ShardReader(
@@ -53,6 +55,19 @@ public final class ShardReader {
         this.keys = keys;
         this.counts = counts;
         this.nowMs = nowMs;
+        this.wallClock = nowMs;
+    }
+
+    void setWallClock(LongSupplier unixMs) {
+        wallClock = unixMs;
+    }
+
+    /**
+     * Returns the Unix time by which reads hide keys with an absolute expiry time. It does not wait for the log, so
+     * that even a replica without a leader serves no such key after its time.
+     */
+    private long wallClockMs(ShardMetadata shard) {
+        return shard.hasAbsoluteExpiries() ? Math.max(shard.wallClockMs, wallClock.getAsLong()) : 0;
     }
 
     /**
@@ -70,11 +85,12 @@ public final class ShardReader {
         }
         shard.local.reads++;
         byte[] row = keys.read(shard, ShardMetadata.rowKey(shardId, request.key()));
-        if (row == null) {
+        long wallClockMs = wallClockMs(shard);
+        if (row == null || KvRowCodec.remainingMs(KvRowCodec.expiryMs(row), shard.timeMs, wallClockMs) <= 0) {
             return new Response.NotFound(shard.version, groupId, tables.lastApplied());
         }
         totalBytesServed += row.length;
-        long ttlMs = KvRowCodec.remainingTtlMs(row, shard.estimateShardClockMs(nowMs.getAsLong()));
+        long ttlMs = KvRowCodec.remainingTtlMs(row, shard.estimateShardClockMs(nowMs.getAsLong()), wallClockMs);
         return switch (request.op()) {
             case GET ->
                 new Response.Value(
@@ -96,7 +112,7 @@ public final class ShardReader {
             return shard.wrongGroupResponse();
         }
         shard.local.reads++;
-        ShardRange range = rangeOf(shard, EMPTY);
+        ShardRange range = rangeOf(shard, EMPTY, true);
         List<Response.Row> found = new ArrayList<>();
         long maxBytes = request.includesValues() ? Limits.MAX_ENTRY_BYTES : Limits.MAX_TXN_ACCESSED_BYTES;
         long bytes = 0;
@@ -251,11 +267,15 @@ public final class ShardReader {
     }
 
     private ShardRange rangeOf(ShardMetadata shard, byte[] prefix) {
+        return rangeOf(shard, prefix, false);
+    }
+
+    private ShardRange rangeOf(ShardMetadata shard, byte[] prefix, boolean reportsAbsoluteExpiry) {
         return new ShardRange(
                 ShardMetadata.rowKey(shard.id, prefix),
                 shard.timeMs,
                 shard.estimateShardClockMs(nowMs.getAsLong()),
-                shard.versionFloor);
+                wallClockMs(shard), reportsAbsoluteExpiry, shard.versionFloor);
     }
 
     /** Returns the row key at which a scan starts, which is not before its range. */

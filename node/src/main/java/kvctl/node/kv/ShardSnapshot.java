@@ -23,6 +23,7 @@ public final class ShardSnapshot implements AutoCloseable {
     private final long index;
     private final long expiryCutoffMs;
     private final long timeMs;
+    private final long wallClockMs;
     private final SavedSessions.Id sessionFloor;
 
     /** A page of the shard's client sessions. */
@@ -36,6 +37,7 @@ public final class ShardSnapshot implements AutoCloseable {
     ShardSnapshot(TablesView tables, KvRowCodec rows, ShardMetadata shard, int groupId, long index, long nowMs) {
         this.expiryCutoffMs = shard.timeMs;
         this.timeMs = shard.estimateShardClockMs(nowMs);
+        this.wallClockMs = shard.wallClockMs;
         this.tables = tables;
         this.rows = rows;
         this.shardId = shard.id;
@@ -56,7 +58,7 @@ public final class ShardSnapshot implements AutoCloseable {
         ScanPageReader page = new ScanPageReader(
                 rows,
                 new ScanPageReader.ShardRange(
-                        ShardMetadata.rowKey(shardId, EMPTY), expiryCutoffMs, timeMs, versionFloor),
+                        ShardMetadata.rowKey(shardId, EMPTY), expiryCutoffMs, timeMs, wallClockMs, true, versionFloor),
                 new ScanPageReader.PageLimits(Limits.MAX_BULK_PAGE_ROWS, maxBytes, Long.MAX_VALUE, false),
                 tables.startDiskWaitTimer());
         tables.scan("kv", ShardMetadata.rowKey(shardId, from), page);

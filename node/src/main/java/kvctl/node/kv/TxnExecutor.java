@@ -1,5 +1,6 @@
 package kvctl.node.kv;
 
+import kvctl.protocol.AbsoluteExpiry;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -123,14 +124,17 @@ final class TxnExecutor {
     }
 
     private boolean conditionHolds(Txn.Condition condition, BufferedKey key) {
-        long ttlMs = key.expiryMs == KvRowCodec.NO_EXPIRY ? Long.MAX_VALUE : key.expiryMs - shard.timeMs;
+        long ttlMs = key.expiryMs == KvRowCodec.NO_EXPIRY ? Long.MAX_VALUE : shard.remainingMs(key.expiryMs);
+        // In an entry that precedes all absolute expiry times, such a number is merely a very long TTL.
+        boolean isAbsolute = shard.hasWallClock() && AbsoluteExpiry.isUsedBy(condition);
+        long limitMs = isAbsolute ? shard.remainingMs(condition.number()) : condition.number();
         return switch (condition.test()) {
             case VERSION_IS -> shard.keyVersionOf(key.oldRow) == condition.number();
             case VERSION_IS_NOT -> shard.keyVersionOf(key.oldRow) != condition.number();
             case VALUE_IS -> key.hasValue(condition.value());
             case VALUE_IS_NOT -> !key.hasValue(condition.value());
-            case TTL_BELOW -> key.exists() && ttlMs < condition.number();
-            case TTL_ABOVE -> key.exists() && ttlMs > condition.number();
+            case TTL_BELOW -> key.exists() && ttlMs < limitMs;
+            case TTL_ABOVE -> key.exists() && ttlMs > limitMs;
             case ABSENT_SINCE -> throw new IllegalStateException("only the leader can check " + condition.test());
         };
     }

@@ -172,6 +172,7 @@ public final class WriteApplier {
         ShardMetadata shard = shards.getOrDefault(tick.shardId());
         if (shard.isServed()) {
             advanceShardClock(shard, tick.timestampMs());
+            shard.setWallClock(tick.wallClockMs());
             keys.sweepExpired(shard, tick.maxRows());
             shards.markDirty(shard);
         }
@@ -256,7 +257,8 @@ public final class WriteApplier {
         if (command.timestampMs() > 0) {
             advanceShardClock(shard, command.timestampMs());
         }
-        if (shard.nextExpiryMs <= shard.timeMs) {
+        shard.setWallClock(command.wallClockMs());
+        if (shard.hasExpiredRows()) {
             // Delete up to one more expired key than the command writes, so that expired rows are removed at least as
             // fast as new rows are added.
             keys.sweepExpired(shard, command.keys().size() + 1);

@@ -86,6 +86,7 @@ public final class NodeLoop {
         core.setPlacementLog(message -> LOG.info("placement: {}", message));
         this.tracer = new RequestTracer(core);
         this.clock = new RaftTimerClock(MonotonicClock.nowMs(), System.currentTimeMillis(), faults::toSkewedTimeMs);
+        core.setWallClock(System::currentTimeMillis);
         this.driver = new IterationDriver(inbox, core, new ProcessEnvironment());
         this.fatalErrorHandler = fatalErrorHandler;
         this.thread = new Thread(this::run);

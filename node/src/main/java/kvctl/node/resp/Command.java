@@ -14,8 +14,9 @@ record Command(RedisCommand type, byte[][] args) {
         return new Key(args[1]);
     }
 
+    /** Returns true for a read that a plain get can answer. A get does not report an absolute expiry time. */
     boolean isSingleKeyRead() {
-        return type.kind == RedisCommand.Kind.READ && type.lastKey == 1;
+        return type.kind == RedisCommand.Kind.READ && type.lastKey == 1 && type != RedisCommand.EXPIRETIME && type != RedisCommand.PEXPIRETIME;
     }
 
     /** Returns true for a {@code SET} without options. */

@@ -54,6 +54,8 @@ final class KeyCommandExecutor {
         return switch (command) {
             case MGET, EXISTS, TOUCH, DEL, UNLINK, MSET ->
                 new MultiKeyCommandExecutor(gateway, session, client, command, args, allowStale).run();
+            case EXPIRETIME, PEXPIRETIME -> OptimisticTxnRunner.readExpiryTime(
+                    allowStale ? client.with(staleReads(gateway, key)) : client, command, args);
             case APPEND ->
                 trackIfOutcomeUnknown(key, quorumClient().appendAsync(key, args[2]))
                         .thenApply(done -> Reply.ofInteger(done.valueBytes()));

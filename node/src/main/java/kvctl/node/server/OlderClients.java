@@ -1,5 +1,6 @@
 package kvctl.node.server;
 
+import kvctl.protocol.AbsoluteExpiry;
 import java.util.List;
 import kvctl.protocol.FaultKind;
 import kvctl.protocol.FaultStatus;
@@ -18,6 +19,12 @@ final class OlderClients {
     static Response adapt(Request request, Response response, int version) {
         if (version >= Hello.VERSION) {
             return response;
+        } else if (response instanceof Response.ViewPage view
+                && !Feature.ABSOLUTE_EXPIRY.isSupportedBy(version)
+                && AbsoluteExpiry.isUsedBy(view.page().rows())) {
+            String message =
+                    "Some keys have an absolute expiry time, which this older kvctl cannot read: use the newer kvctl.";
+            return new Response.Refused(Response.Code.BAD_REQUEST, message, 0);
         } else if (response instanceof Response.MapReply reply) {
             return new Response.MapReply(ShardMapCodec.adaptToVersion(reply.map(), version));
         } else if (response instanceof Response.FaultsReply reply) {

@@ -136,6 +136,9 @@ final class KvScriptSyntax {
         }
 
         @Override
+        public void visitWallClock(long wallClockMs) {}
+
+        @Override
         public void visitMinKeyVersion(long versionFloor) {
             if (versionFloor > 0) {
                 print("minimum key version " + versionFloor);

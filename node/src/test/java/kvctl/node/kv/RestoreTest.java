@@ -35,7 +35,7 @@ class RestoreTest {
     }
 
     private static byte[] encodeRestore(Request.Tag tag, long version, Response.Row... rows) {
-        return RestoreCommand.encode(new Request.Restore(tag, SHARD, version, List.of(rows)), SHARDS, 0);
+        return RestoreCommand.encode(new Request.Restore(tag, SHARD, version, List.of(rows)), SHARDS, 0, 0);
     }
 
     private long versionOf(String key) {

@@ -144,7 +144,7 @@ class TxnLimitsTest {
     @Test
     void restoreWithExcessiveVersionIsRejected() {
         Request.Restore restore = new Request.Restore(KvFixture.requestId(2, 1), SHARD, Long.MAX_VALUE, List.of());
-        assertThatThrownBy(() -> RestoreCommand.encode(restore, KvFixture.SHARDS, 0))
+        assertThatThrownBy(() -> RestoreCommand.encode(restore, KvFixture.SHARDS, 0, 0))
                 .hasMessageContaining("its request id or version is invalid");
     }
 
@@ -159,7 +159,7 @@ class TxnLimitsTest {
     void restoredKeyKeepsItsRemainingTtl() {
         Request.Restore restore =
                 new Request.Restore(KvFixture.requestId(2, 1), SHARD, 9, List.of(new Response.Row(KEY, KEY, 9, 500)));
-        replica.applyOne(RestoreCommand.encode(restore, KvFixture.SHARDS, 7000));
+        replica.applyOne(RestoreCommand.encode(restore, KvFixture.SHARDS, 7000, 0));
         replica.advanceClock(100);
         try (ShardSnapshot view = replica.machine().reader().openShardView(SHARD)) {
             assertThat(view.readPage(EMPTY, Limits.TARGET_PAGE_BYTES)

@@ -7,24 +7,34 @@ import kvctl.protocol.ProtocolException;
 
 /**
  * The log command that advances a shard's clock, so that keys expire even when there are no writes. Encoding: opcode (1
- * byte), then the fields as varints.
+ * byte), then the fields as varints. Only the second opcode has the wall clock.
  *
  * @param timestampMs the shard time at which the leader proposed the command
  * @param maxRows the maximum number of expired keys to delete
+ * @param wallClockMs the Unix time at which the leader proposed the command, or 0
  */
-public record ClockTickCommand(int shardId, long timestampMs, int maxRows) {
+public record ClockTickCommand(int shardId, long timestampMs, int maxRows, long wallClockMs) {
     private static final int OPCODE = 35;
+    static final int OPCODE_WITH_WALL_CLOCK = 42;
+
+    /** Creates a command for a shard without absolute expiry times. */
+    public ClockTickCommand(int shardId, long timestampMs, int maxRows) {
+        this(shardId, timestampMs, maxRows, 0);
+    }
 
     public static boolean matchesOpcode(byte[] bytes) {
-        return bytes.length > 0 && bytes[0] == OPCODE;
+        return bytes.length > 0 && (bytes[0] == OPCODE || bytes[0] == OPCODE_WITH_WALL_CLOCK);
     }
 
     public byte[] encode() {
         BytesWriter out = new BytesWriter(24);
-        out.u8(OPCODE);
+        out.u8(wallClockMs == 0 ? OPCODE : OPCODE_WITH_WALL_CLOCK);
         out.varint(shardId);
         out.varint(timestampMs);
         out.varint(maxRows);
+        if (wallClockMs != 0) {
+            out.varint(wallClockMs);
+        }
         return out.toBytes();
     }
 
@@ -38,7 +48,7 @@ public record ClockTickCommand(int shardId, long timestampMs, int maxRows) {
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);
             ClockTickCommand tick =
-                    new ClockTickCommand(in.varint(Limits.MAX_SHARDS - 1), in.varint(), in.varint(Integer.MAX_VALUE));
+                    new ClockTickCommand(in.varint(Limits.MAX_SHARDS - 1), in.varint(), in.varint(Integer.MAX_VALUE), bytes[0] == OPCODE ? 0 : in.varint());
             in.end();
             return tick;
         } catch (ProtocolException e) {

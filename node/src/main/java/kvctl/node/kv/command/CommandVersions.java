@@ -16,6 +16,8 @@ public final class CommandVersions {
         Op op = command.length == 0 ? null : Op.ofLog(command[0]);
         if (op != null) {
             return op.leastVersion();
+        } else if (hasWallClock(command)) {
+            return Feature.ABSOLUTE_EXPIRY.version();
         } else if (PutBatchCommand.matchesOpcode(command)) {
             return Feature.PUT_BATCHES.version();
         } else if (TxnCommand.matchesOpcode(command) || ClockTickCommand.matchesOpcode(command)) {
@@ -33,5 +35,16 @@ public final class CommandVersions {
             return Feature.SESSION_BACKUPS.version();
         }
         return EvictSessionsCommand.matchesOpcode(command) ? Feature.SESSION_EVICTION.version() : Hello.VERSION;
+    }
+
+    private static boolean hasWallClock(byte[] command) {
+        if (MigrationCommand.matchesOpcode(command)) {
+            return MigrationCommand.decodeOp(command) == MigrationCommand.Op.INSTALL
+                    && MigrationCommand.decode(command).chunk().hasWallClock();
+        }
+        return command.length > 0
+                && (command[0] == TxnCommand.OPCODE_WITH_WALL_CLOCK
+                        || command[0] == ClockTickCommand.OPCODE_WITH_WALL_CLOCK
+                        || command[0] == RestoreCommand.OPCODE_WITH_WALL_CLOCK);
     }
 }

@@ -23,6 +23,11 @@ public sealed interface DeduplicatedCommand permits WriteCommand, TxnCommand, Re
         return 0;
     }
 
+    /** Returns the Unix time at which the leader proposed the command, or 0 if no absolute expiry time needs it. */
+    default long wallClockMs() {
+        return 0;
+    }
+
     /**
      * Decodes a write, transaction or restore command.
      *

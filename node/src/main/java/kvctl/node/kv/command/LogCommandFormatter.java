@@ -1,5 +1,6 @@
 package kvctl.node.kv.command;
 
+import kvctl.protocol.AbsoluteExpiry;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.IntFunction;
@@ -144,7 +145,7 @@ public final class LogCommandFormatter {
     private static String summarize(Txn.Write write) {
         String key = abbreviate(write.key(), MAX_KEY_BYTES);
         String value = abbreviate(write.value(), MAX_VALUE_BYTES);
-        String ttlSuffix = write.number() > 0 ? " for " + Durations.format(write.number()) : "";
+        String ttlSuffix = describeExpiry(write.number());
         return switch (write.action()) {
             case PUT -> key + "=" + value + ttlSuffix;
             case APPEND -> key + "+=" + value;
@@ -153,6 +154,13 @@ public final class LogCommandFormatter {
             case EXPIRE -> (write.number() == 0 ? "persist " : "keep ") + key + ttlSuffix;
             case PUBLISH -> "publish " + key + " " + value;
         };
+    }
+
+    private static String describeExpiry(long ttlMs) {
+        if (AbsoluteExpiry.isAbsolute(ttlMs)) {
+            return " until Unix time " + AbsoluteExpiry.decode(ttlMs) / 1000;
+        }
+        return ttlMs > 0 ? " for " + Durations.format(ttlMs) : "";
     }
 
     private static String abbreviate(byte[] bytes, int maxBytes) {

@@ -1,5 +1,6 @@
 package kvctl.node.kv.command;
 
+import kvctl.protocol.AbsoluteExpiry;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.protocol.BytesReader;
@@ -13,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The log command that restores rows from a backup. Encoding: opcode (1 byte), shard (varint), request id as described
- * in {@link DeduplicatedCommand}, version and timestamp (varints). The rest of the command is the rows, each with its
+ * in {@link DeduplicatedCommand}, version, timestamp and, with the newest opcode, wall clock (varints). The rest of the command is the rows, each with its
  * key and value (both preceded by their length as a varint), version and TTL (varints). The opcodes leave a gap for
  * future {@link MigrationCommand} opcodes.
  *
@@ -22,28 +23,34 @@ import org.jspecify.annotations.Nullable;
  *     nor TTLs.
  */
 public record RestoreCommand(
-        int shardId, Request.Tag tag, long version, long timestampMs, List<Response.Row> rows, boolean keepsVersions)
+        int shardId, Request.Tag tag, long version, long timestampMs, long wallClockMs, List<Response.Row> rows, boolean keepsVersions)
         implements DeduplicatedCommand {
     private static final int LEGACY_OPCODE = 32;
     private static final int LEGACY_OPCODE_WITH_TTLS = 34;
     private static final int OPCODE = 36;
+    static final int OPCODE_WITH_WALL_CLOCK = 43;
 
     /** The bytes allowed per row for its encoded lengths and version, in addition to its key and value. */
     private static final int ROW_OVERHEAD_BYTES = 16;
 
     public static boolean matchesOpcode(byte[] bytes) {
         return bytes.length > 0
-                && (bytes[0] == OPCODE || bytes[0] == LEGACY_OPCODE || bytes[0] == LEGACY_OPCODE_WITH_TTLS);
+                && (bytes[0] == OPCODE || bytes[0] == OPCODE_WITH_WALL_CLOCK || isLegacy(bytes[0]));
+    }
+
+    private static boolean isLegacy(int opcode) {
+        return opcode == LEGACY_OPCODE || opcode == LEGACY_OPCODE_WITH_TTLS;
     }
 
     /**
      * Validates a restore request and encodes it as a log command.
      *
      * @param timestampMs the shard time if any row has a TTL, otherwise 0
+     * @param wallClockMs the Unix time if any row has an absolute expiry time, otherwise 0
      * @throws IllegalArgumentException with a message for the user if the request is invalid, for example because a row
      *     does not belong to the shard; nothing has been written
      */
-    public static byte[] encode(Request.Restore restore, int shardCount, long timestampMs) {
+    public static byte[] encode(Request.Restore restore, int shardCount, long timestampMs, long wallClockMs) {
         String problem = DeduplicatedCommand.isValidRequestId(restore.tag())
                         && restore.version() >= 0
                         && restore.version() <= Limits.MAX_RESTORED_VERSION
@@ -61,11 +68,14 @@ public record RestoreCommand(
             throw new IllegalArgumentException("Shard " + restore.shardId() + " can't be restored: " + problem + ".");
         }
         BytesWriter out = new BytesWriter((int) bytes + 60);
-        out.u8(OPCODE);
+        out.u8(wallClockMs == 0 ? OPCODE : OPCODE_WITH_WALL_CLOCK);
         out.varint(restore.shardId());
         DeduplicatedCommand.writeRequestId(out, restore.tag());
         out.varint(restore.version());
         out.varint(timestampMs);
+        if (wallClockMs != 0) {
+            out.varint(wallClockMs);
+        }
         for (Response.Row row : restore.rows()) {
             out.bytes(row.key());
             out.bytes(row.value());
@@ -76,7 +86,8 @@ public record RestoreCommand(
     }
 
     private static @Nullable String validateRow(Request.Restore restore, Response.Row row, int shardCount) {
-        if (Limits.validateWrite(row.key(), row.value()) != null || Limits.validateTtl(row.ttlMs()) != null) {
+        boolean isTtlValid = AbsoluteExpiry.isAbsolute(row.ttlMs()) || Limits.validateTtl(row.ttlMs()) == null;
+        if (Limits.validateWrite(row.key(), row.value()) != null || !isTtlValid) {
             return "a key, value or TTL exceeds its limit";
         }
         if (Shards.forKey(row.key(), shardCount) != restore.shardId()) {
@@ -99,11 +110,12 @@ public record RestoreCommand(
             long version = in.varint();
             boolean withTtls = bytes[0] != LEGACY_OPCODE;
             long timestampMs = withTtls ? in.varint() : 0;
+            long wallClockMs = bytes[0] == OPCODE_WITH_WALL_CLOCK ? in.varint() : 0;
             List<Response.Row> rows = new ArrayList<>();
             while (in.remaining() > 0) {
                 rows.add(new Response.Row(in.bytes(), in.bytes(), in.varint(), withTtls ? in.varint() : 0));
             }
-            return new RestoreCommand(shardId, tag, version, timestampMs, rows, bytes[0] != OPCODE);
+            return new RestoreCommand(shardId, tag, version, timestampMs, wallClockMs, rows, isLegacy(bytes[0]));
         } catch (ProtocolException e) {
             throw new IllegalStateException("cannot decode the restore command in a log entry: " + e.getMessage(), e);
         }

@@ -10,15 +10,23 @@ import kvctl.protocol.Txn;
 
 /**
  * The log command for a transaction. Encoding: opcode (1 byte), shard (varint), request id as described in
- * {@link DeduplicatedCommand}, timestamp (varint), then the output of {@link Txn#write}.
+ * {@link DeduplicatedCommand}, timestamp (varint), wall clock (varint, only with the second opcode), then the output of
+ * {@link Txn#write}.
  *
  * @param timestampMs the shard time at which the leader proposed the command
+ * @param wallClockMs the Unix time at which the leader proposed the command, or 0
  */
-public record TxnCommand(int shardId, Request.Tag tag, long timestampMs, Txn txn) implements DeduplicatedCommand {
+public record TxnCommand(int shardId, Request.Tag tag, long timestampMs, long wallClockMs, Txn txn) implements DeduplicatedCommand {
     private static final int OPCODE = 33;
+    static final int OPCODE_WITH_WALL_CLOCK = 41;
+
+    /** Creates a command that involves no absolute expiry time. */
+    public TxnCommand(int shardId, Request.Tag tag, long timestampMs, Txn txn) {
+        this(shardId, tag, timestampMs, 0, txn);
+    }
 
     public static boolean matchesOpcode(byte[] bytes) {
-        return bytes.length > 0 && bytes[0] == OPCODE;
+        return bytes.length > 0 && (bytes[0] == OPCODE || bytes[0] == OPCODE_WITH_WALL_CLOCK);
     }
 
     /**
@@ -31,10 +39,13 @@ public record TxnCommand(int shardId, Request.Tag tag, long timestampMs, Txn txn
             throw new IllegalArgumentException("The transaction's request id is invalid: " + tag + ".");
         }
         BytesWriter out = new BytesWriter(60 + (int) txn.bytes());
-        out.u8(OPCODE);
+        out.u8(wallClockMs == 0 ? OPCODE : OPCODE_WITH_WALL_CLOCK);
         out.varint(shardId);
         DeduplicatedCommand.writeRequestId(out, tag);
         out.varint(timestampMs);
+        if (wallClockMs != 0) {
+            out.varint(wallClockMs);
+        }
         txn.write(out);
         return out.toBytes();
     }
@@ -49,7 +60,7 @@ public record TxnCommand(int shardId, Request.Tag tag, long timestampMs, Txn txn
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);
             TxnCommand command = new TxnCommand(
-                    in.varint(Limits.MAX_SHARDS - 1), DeduplicatedCommand.readRequestId(in), in.varint(), Txn.read(in));
+                    in.varint(Limits.MAX_SHARDS - 1), DeduplicatedCommand.readRequestId(in), in.varint(), bytes[0] == OPCODE ? 0 : in.varint(), Txn.read(in));
             in.end();
             return command;
         } catch (ProtocolException e) {

@@ -1,5 +1,6 @@
 package kvctl.node.resp.command;
 
+import kvctl.protocol.AbsoluteExpiry;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.Arrays;
@@ -10,23 +11,11 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Txn.Condition;
 
 /**
- * Implements the commands that set or read a key's TTL. A shard accepts TTLs only as durations, so absolute expiry
- * times are converted here with this node's wall clock.
+ * Implements the commands that set or read a key's TTL. An absolute time is passed to the shard as an
+ * {@link AbsoluteExpiry}, in place of a TTL.
  */
 final class ExpiryCommands {
     private static final List<String> OPTIONS = List.of("NX", "XX", "GT", "LT");
-
-    /**
-     * The largest tolerance when expiry times are compared. It is half a second, so that timestamps in whole seconds
-     * compare exactly.
-     */
-    private static final long MAX_TOLERANCE_MS = 500;
-
-    /**
-     * The tolerance for comparing millisecond expiry times is at most the TTL divided by this number (5%), so that a
-     * short TTL can still be extended.
-     */
-    private static final long TOLERANCE_DIVISOR = 20;
 
     private ExpiryCommands() {}
 
@@ -53,15 +42,17 @@ final class ExpiryCommands {
         }
 
         /**
-         * Parses an expiry argument and returns the milliseconds from now until that time, or 0 if it has already
-         * passed.
+         * Parses an expiry argument and returns the TTL or the {@link AbsoluteExpiry}, or 0 if that time has passed.
          */
         long parseTtlMs(RedisCommand command, byte[] arg, OptimisticTxn txn) {
             long now = txn.wallClockMs();
             try {
                 long expiryMs =
                         Math.addExact(Math.multiplyExact(KeyCommands.parseInteger(arg), unitMs), isAbsolute ? 0 : now);
-                return expiryMs <= now ? 0 : Math.min(expiryMs - now, Limits.MAX_TTL_MS);
+                if (expiryMs <= now) {
+                    return 0;
+                }
+                return isAbsolute ? AbsoluteExpiry.encode(expiryMs) : Math.min(expiryMs - now, Limits.MAX_TTL_MS);
             } catch (ArithmeticException e) {
                 throw invalidExpiryError(command);
             }
@@ -78,18 +69,6 @@ final class ExpiryCommands {
             return parseTtlMs(command, arg, txn);
         }
 
-        /**
-         * Returns by how much an absolute time must differ from a key's expiry to count as earlier or later. The stored
-         * expiry is delayed by the latency of the write that set it, and the comparison by its own latency, so equal
-         * timestamps never match exactly.
-         */
-        long comparisonToleranceMs(long ttlMs) {
-            if (!isAbsolute || ttlMs == 0) {
-                return 0;
-            }
-            return this == EXAT ? MAX_TOLERANCE_MS : Math.min(MAX_TOLERANCE_MS, ttlMs / TOLERANCE_DIVISOR);
-        }
-
         private static RedisCommandException invalidExpiryError(RedisCommand command) {
             return new RedisCommandException("ERR invalid expire time in '" + command.lowerCaseName() + "' command");
         }
@@ -100,21 +79,27 @@ final class ExpiryCommands {
             return Reply.ofInteger(-2);
         }
         long ttlMs = txn.ttlMs(key);
-        return Reply.ofInteger(
-                ttlMs == 0 ? -1 : (ttlMs + (unit.isAbsolute ? txn.wallClockMs() : 0) + unit.unitMs / 2) / unit.unitMs);
+        if (ttlMs == 0) {
+            return Reply.ofInteger(-1);
+        }
+        long ms = AbsoluteExpiry.toTtlMs(ttlMs, txn.wallClockMs());
+        if (unit.isAbsolute) {
+            ms = AbsoluteExpiry.isAbsolute(ttlMs) ? AbsoluteExpiry.decode(ttlMs) : txn.wallClockMs() + ttlMs;
+        }
+        return Reply.ofInteger((ms + unit.unitMs / 2) / unit.unitMs);
     }
 
     static Reply expire(ExpiryFormat unit, byte[][] args, OptimisticTxn txn) {
         byte[] key = args[1];
         Set<String> options = parseOptions(args);
         long ttlMs = unit.parseTtlMs(unit.setCommand, args[2], txn);
-        long toleranceMs = txn.hasChangedTtl(key) ? 0 : unit.comparisonToleranceMs(ttlMs);
+        
         boolean met = txn.checkCondition(Condition.exists(key))
                 && (!options.contains("NX") || txn.checkCondition(Condition.hasNoTtl(key)))
                 && (!options.contains("XX") || txn.checkCondition(Condition.hasTtl(key)))
                 && (!options.contains("GT")
-                        || txn.checkCondition(Condition.ttlBelow(key, Math.max(0, ttlMs - toleranceMs))))
-                && (!options.contains("LT") || txn.checkCondition(Condition.ttlAbove(key, ttlMs + toleranceMs)));
+                        || txn.checkCondition(Condition.ttlBelow(key, ttlMs)))
+                && (!options.contains("LT") || txn.checkCondition(Condition.ttlAbove(key, ttlMs)));
         if (met) {
             setTtlOrDelete(key, ttlMs, txn);
         }

@@ -1,5 +1,6 @@
 package kvctl.node.resp.command;
 
+import kvctl.protocol.AbsoluteExpiry;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -62,7 +63,7 @@ public final class OptimisticTxn {
      * The state of a key as read from its shard.
      *
      * @param value the value, or null if the key does not exist
-     * @param ttlMs the remaining TTL, or 0 if the key does not expire
+     * @param ttlMs the remaining TTL or the {@link AbsoluteExpiry}, or 0 if the key does not expire
      */
     record FetchedKey(byte @Nullable [] value, long version, long ttlMs) {}
 
@@ -108,7 +109,7 @@ public final class OptimisticTxn {
     /**
      * Creates an attempt that can read the keys fetched so far.
      *
-     * @param wallClockMs the current Unix time, used to convert absolute expiry times to TTLs
+     * @param wallClockMs the current Unix time, used to compare absolute expiry times with TTLs
      */
     OptimisticTxn(Map<Key, FetchedKey> fetched, int shardCount, long wallClockMs, boolean maySpeculate) {
         this.fetched = fetched;
@@ -207,18 +208,12 @@ public final class OptimisticTxn {
                 : readFetchedKey(key).value();
     }
 
-    /** Returns the key's remaining TTL, or 0 if the key has no TTL or does not exist. */
+    /** Returns the key's remaining TTL or {@link AbsoluteExpiry}, or 0 if the key has no TTL or does not exist. */
     long ttlMs(byte[] key) {
         BufferedWrite change = changes.get(validateKeyAndShard(key));
         return change != null && change.ttlMs != Txn.KEEP_TTL
                 ? change.ttlMs
                 : readFetchedKey(key).ttlMs();
-    }
-
-    /** Returns true if a command in this attempt has set or removed the key's TTL. */
-    boolean hasChangedTtl(byte[] key) {
-        BufferedWrite change = changes.get(validateKeyAndShard(key));
-        return change != null && change.ttlMs != Txn.KEEP_TTL;
     }
 
     boolean exists(byte[] key) {
@@ -254,8 +249,8 @@ public final class OptimisticTxn {
             case VERSION_IS_NOT -> exists(key);
             case VALUE_IS -> Arrays.equals(value(key), condition.value());
             case VALUE_IS_NOT -> !Arrays.equals(value(key), condition.value());
-            case TTL_BELOW -> exists(key) && ttlMsOrMax(key) < condition.number();
-            case TTL_ABOVE -> exists(key) && ttlMsOrMax(key) > condition.number();
+            case TTL_BELOW -> exists(key) && ttlMsOrMax(key) < AbsoluteExpiry.toTtlMs(condition.number(), wallClockMs);
+            case TTL_ABOVE -> exists(key) && ttlMsOrMax(key) > AbsoluteExpiry.toTtlMs(condition.number(), wallClockMs);
             case ABSENT_SINCE -> isAbsentSince(condition);
         };
     }
@@ -270,7 +265,7 @@ public final class OptimisticTxn {
     }
 
     private long ttlMsOrMax(byte[] key) {
-        return ttlMs(key) == 0 ? Long.MAX_VALUE : ttlMs(key);
+        return ttlMs(key) == 0 ? Long.MAX_VALUE : AbsoluteExpiry.toTtlMs(ttlMs(key), wallClockMs);
     }
 
     private boolean canSkipReadingKey(byte[] key) {

@@ -1,5 +1,7 @@
 package kvctl.node.resp.command;
 
+import kvctl.protocol.Request;
+import kvctl.protocol.AbsoluteExpiry;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import java.util.Arrays;
@@ -77,7 +79,11 @@ public final class OptimisticTxnRunner {
 
     /** Computes the reply to a single-key read command from the result of reading that key. */
     public static Reply replyFromReadResult(RedisCommand command, byte[][] args, Result result) {
-        Map<Key, OptimisticTxn.FetchedKey> singleKey = Map.of(new Key(args[1]), toFetchedKey(result));
+        return replyFromFetchedKey(command, args, toFetchedKey(result));
+    }
+
+    private static Reply replyFromFetchedKey(RedisCommand command, byte[][] args, OptimisticTxn.FetchedKey found) {
+        Map<Key, OptimisticTxn.FetchedKey> singleKey = Map.of(new Key(args[1]), found);
         return new OptimisticTxn(singleKey, 1, System.currentTimeMillis(), false).execute(command, args);
     }
 
@@ -134,7 +140,7 @@ public final class OptimisticTxnRunner {
         int to = Math.min(keys.size(), from + KEY_BATCH_SIZE);
         KvClient latest = client.with(Reads.LINEARIZABLE);
         return CompletableFuture.allOf(keys.subList(from, to).stream()
-                        .map(key -> latest.getAsync(key.bytes()).thenAccept(result -> storeFetchedValue(key, result)))
+                        .map(key -> fetch(latest, key.bytes()).thenAccept(found -> storeFetchedValue(key, found)))
                         .toArray(CompletableFuture<?>[]::new))
                 .thenCompose(done -> {
                     if (fetchedBytes > MAX_READ_BYTES) {
@@ -149,12 +155,32 @@ public final class OptimisticTxnRunner {
                 });
     }
 
+    /** Reads a key with its absolute expiry time, or with the remaining TTL if its leader runs an older release. */
+    private static CompletableFuture<OptimisticTxn.FetchedKey> fetch(KvClient reader, byte[] key) {
+        return reader.admin()
+                .getManyAsync(new Request.GetMany(List.of(key), true))
+                .thenApply(result -> ((Response.Page) result.response())
+                        .rows().stream()
+                                .map(row -> new OptimisticTxn.FetchedKey(row.value(), row.version(), row.ttlMs()))
+                                .findFirst()
+                                .orElse(new OptimisticTxn.FetchedKey(null, 0, 0)))
+                .exceptionallyCompose(thrown -> KvClient.failure(thrown).code() == KvException.Code.CONFLICT
+                        ? reader.getAsync(key).thenApply(OptimisticTxnRunner::toFetchedKey)
+                        : CompletableFuture.failedFuture(thrown));
+    }
+
+    /** Runs a single-key read command whose reply needs the key's absolute expiry time. */
+    public static CompletableFuture<Reply> readExpiryTime(KvClient reader, RedisCommand command, byte[][] args) {
+        return fetch(reader, args[1]).thenApply(found -> replyFromFetchedKey(command, args, found));
+    }
+
     /** Stores a fetched value and charges it to the memory budget for unread responses (HAZARDS A1). */
-    private void storeFetchedValue(Key key, Result result) {
+    private void storeFetchedValue(Key key, OptimisticTxn.FetchedKey found) {
         if (fetchedBytes <= MAX_READ_BYTES) {
-            fetched.put(key, toFetchedKey(result));
-            fetchedBytes += result.valueBytes();
-            gateway.memory().adjustPartialResultBytes(result.valueBytes());
+            int valueBytes = found.value() == null ? 0 : found.value().length;
+            fetched.put(key, found);
+            fetchedBytes += valueBytes;
+            gateway.memory().adjustPartialResultBytes(valueBytes);
         }
     }
 
@@ -239,7 +265,18 @@ public final class OptimisticTxnRunner {
 
     /** Returns the transaction that an older release would send, so that commands work during a rolling upgrade. */
     private static Txn toOlderProtocol(Txn txn) {
-        return txn.withoutAbsentSinceConditions();
+        long nowMs = System.currentTimeMillis();
+        List<Txn.Condition> conditions = txn.withoutAbsentSinceConditions().conditions().stream()
+                .map(each -> AbsoluteExpiry.isUsedBy(each)
+                        ? new Txn.Condition(each.test(), each.key(), AbsoluteExpiry.toTtlMs(each.number(), nowMs), each.value())
+                        : each)
+                .toList();
+        List<Txn.Write> writes = txn.writes().stream()
+                .map(each -> AbsoluteExpiry.isUsedBy(each)
+                        ? new Txn.Write(each.action(), each.key(), each.value(), AbsoluteExpiry.toTtlMs(each.number(), nowMs))
+                        : each)
+                .toList();
+        return new Txn(conditions, writes);
     }
 
     private CompletableFuture<Reply> retryWithoutSpeculation() {

@@ -1,5 +1,6 @@
 package kvctl.node.resp.command;
 
+import kvctl.protocol.AbsoluteExpiry;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -45,7 +46,7 @@ final class OptimisticTxnTest {
     @CsvSource({
         "set k v nx ex 5, VERSION_IS:0 PUT:5000",
         "set k v ifeq old keepttl, VALUE_IS:0 PUT:-1",
-        "set k v pxat 1000007, PUT:7",
+        "set k v pxat 1000007, PUT:" + (AbsoluteExpiry.MIN + 1_000_007),
         "set k v exat 999, DELETE:0",
         "expire k 5 gt, VERSION_IS_NOT:0 TTL_BELOW:5000 EXPIRE:5000",
         "pexpire k -1, VERSION_IS_NOT:0 DELETE:0",
@@ -62,28 +63,24 @@ final class OptimisticTxnTest {
         assertThat(formatConditionsAndWrites(attempt.buildTxn())).isEqualTo(steps);
     }
 
-    /**
-     * An absolute expiry time that equals the key's current one counts as neither greater (GT) nor less (LT), although
-     * the latencies of the two commands make the resulting TTLs differ slightly.
-     */
     @ParameterizedTest
     @CsvSource({
-        "59997, expireat k 1060 gt, 0",
-        "60003, expireat k 1060 lt, 0",
-        "60003, expireat k 1061 gt, 1",
-        "59997, expireat k 1059 lt, 1",
-        "59997, pexpireat k 1060000 gt, 0",
-        "60003, pexpireat k 1060000 lt, 0",
-        "100, pexpireat k 1000200 gt, 1",
-        "100, expireat k 999 lt, 1",
-        "100, expireat k 999 gt, 0",
-        "59997, pexpire k 60000 gt, 1",
-        "100, pexpireat k 1060000; pexpireat k 1060001 gt, 1"
+        "1060000, expireat k 1060 gt, 0",
+        "1060000, expireat k 1060 lt, 0",
+        "1060000, expireat k 1061 gt, 1",
+        "1060000, expireat k 1059 lt, 1",
+        "1060000, pexpireat k 1060001 gt, 1",
+        "1060000, pexpireat k 1059999 lt, 1",
+        "1000100, expireat k 999 lt, 1",
+        "1000100, expireat k 999 gt, 0",
+        "1059997, pexpire k 60000 gt, 1",
+        "1000100, pexpire k 60000; pexpireat k 1060000 gt, 0",
+        "1000100, pexpireat k 1060000; pexpireat k 1060001 gt, 1"
     })
-    void equalExpiryTimesSatisfyNeitherGtNorLt(long storedTtlMs, String commands, int reply) {
-        OptimisticTxn attempt =
-                newAttempt(Map.of(KEY, new OptimisticTxn.FetchedKey(new byte[] {'1'}, 7, storedTtlMs)), false);
-        assertThat(executeAll(attempt, commands)).isEqualTo(Reply.ofInteger(reply));
+    void gtAndLtCompareExpiryTimesExactly(long storedUnixMs, String commands, int reply) {
+        OptimisticTxn.FetchedKey stored =
+                new OptimisticTxn.FetchedKey(new byte[] {'1'}, 7, AbsoluteExpiry.encode(storedUnixMs));
+        assertThat(executeAll(newAttempt(Map.of(KEY, stored), false), commands)).isEqualTo(Reply.ofInteger(reply));
     }
 
     @Test

@@ -1,0 +1,46 @@
+package kvctl.node.kv;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.TreeSet;
+import kvctl.node.kv.command.CommandVersions;
+import kvctl.node.kv.command.MigrationCommand;
+import kvctl.node.kv.command.ShardChunk;
+import kvctl.node.kv.command.TxnCommand;
+import kvctl.protocol.AbsoluteExpiry;
+import kvctl.protocol.Feature;
+import kvctl.protocol.Txn;
+import org.junit.jupiter.api.Test;
+
+/** Tests that a node which only receives absolute expiry times from other nodes raises its data version. */
+final class WallClockMigrationTest {
+    private static final int SHARD = KvFixture.shardOf("{a}");
+    private static final int VERSION = Feature.ABSOLUTE_EXPIRY.version();
+
+    @Test
+    void everyChunkAndEverySnapshotNeedsTheNewVersion() {
+        KvFixture source = new KvFixture();
+        KvFixture target = new KvFixture(8, 100, new TreeSet<>());
+        for (int i = 1; i <= 3; i++) {
+            Txn put = Txn.of(Txn.Write.put(KvFixture.bytes("{a}" + i), new byte[1], AbsoluteExpiry.encode(9000)));
+            source.applyOne(new TxnCommand(SHARD, KvFixture.requestId(1, i), 1, 5000, put).encode());
+        }
+        source.applyOne(MigrationCommand.encodeCopyCommand(SHARD, 2, 8));
+        source.applyOne(MigrationCommand.encodeFreezeCommand(SHARD, 2));
+
+        byte[] cursor = {};
+        for (int i = 0; i < 10 && !target.machine().servesShard(SHARD); i++) {
+            ShardChunk chunk = source.machine().readMigrationChunk(SHARD, 2, cursor, 1);
+            byte[] install = MigrationCommand.encodeInstallCommand(chunk, KvFixture.GROUP);
+            assertThat(CommandVersions.minVersion(install)).isEqualTo(VERSION);
+            target.applyOne(install);
+            cursor = chunk.endCursor();
+        }
+        KvFixture follower = new KvFixture(8, 100, new TreeSet<>());
+        follower.installSnapshotFrom(target, 100);
+
+        assertThat(follower.machine().minVersion()).isEqualTo(VERSION);
+        assertThat(follower.machine().shardClocks().remainingTtlMs(SHARD, KvFixture.bytes("{a}3")))
+                .isEqualTo(4000);
+    }
+}
