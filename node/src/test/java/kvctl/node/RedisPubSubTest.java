@@ -1,5 +1,6 @@
 package kvctl.node;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -72,20 +73,14 @@ final class RedisPubSubTest {
     }
 
     @Test
-    void keyspaceSubscriptionsAreAcceptedWithOneWarning() throws IOException {
-        ListAppender<ILoggingEvent> lines = new ListAppender<>();
-        Logger log = (Logger) LoggerFactory.getLogger("kvctl.node.resp.PubSub");
-        lines.start();
-        log.addAppender(lines);
+    void keyspaceSubscriptionsAreRefused() throws IOException {
         try (RawClient client = new RawClient(cluster.node(1))) {
-            sendAndExpect(client, "subscribe __keyevent@0__:set\r\n", "*3 $9 subscribe $18 __keyevent@0__:set :1");
-            sendAndExpect(client, "psubscribe __keyspace@0__:*\r\n", "*3 $10 psubscribe $16 __keyspace@0__:* :2");
-        } finally {
-            log.detachAppender(lines);
+            for (String command : List.of("subscribe a __keyevent@0__:set", "psubscribe __keyspace@0__:*", "psubscribe __key*")) {
+                client.sendBytes((command + "\r\n").getBytes(UTF_8));
+                assertThat(client.readLine()).startsWith("-ERR kvctl sends no keyspace notifications");
+            }
+            sendAndExpect(client, "subscribe __keys\r\n", "*3 $9 subscribe $6 __keys :1");
         }
-        assertThat(lines.list)
-                .filteredOn(line -> line.getMessage().contains("keyspace notifications"))
-                .hasSize(1);
     }
 
     @ParameterizedTest

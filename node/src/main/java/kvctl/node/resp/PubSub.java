@@ -1,5 +1,6 @@
 package kvctl.node.resp;
 
+import java.util.regex.Pattern;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.EventLoop;
 import java.nio.ByteBuffer;
@@ -54,13 +55,18 @@ final class PubSub {
      */
     private static final long WATCH_LINGER_MS = 10_000;
 
+    private static final Pattern NOTIFICATION_CHANNEL = Pattern.compile("__key(space|event)?[@*]");
+
+    private static final Reply NOTIFICATIONS_UNSUPPORTED = Reply.error(
+            "ERR kvctl sends no keyspace notifications. To follow changes, use 'kvctl watch' or GET /v1/watch.");
+
     private final Gateway gateway;
     private final Map<RespSession, Subscriber> subscribers = new HashMap<>();
     private final Map<Topic, Set<Subscriber>> channels = new HashMap<>();
     private final Map<Topic, Set<Subscriber>> patterns = new HashMap<>();
     private final MemoryShare memory;
     private EventLoop eventLoop;
-    private boolean hasWarnedOfNotifications;
+    
     private @Nullable Watch watch;
     private @Nullable Future<?> lingerTimer;
 
@@ -137,18 +143,19 @@ final class PubSub {
         if (command == RedisCommand.UNSUBSCRIBE || command == RedisCommand.PUNSUBSCRIBE) {
             return CompletableFuture.completedFuture(unsubscribe(session, command, topics, isPattern));
         }
+        if (Arrays.stream(args).anyMatch(PubSub::isNotificationChannel)) {
+            return CompletableFuture.completedFuture(NOTIFICATIONS_UNSUPPORTED);
+        }
         Reply rejection = checkSubscriptionLimits(session, topics);
         if (rejection != null) {
             return CompletableFuture.completedFuture(rejection);
         }
-        if (!hasWarnedOfNotifications
-                && Arrays.stream(args)
-                        .anyMatch(arg -> new String(arg, StandardCharsets.ISO_8859_1).startsWith("__key"))) {
-            hasWarnedOfNotifications = true;
-            LOG.warn("a Redis client has subscribed to keyspace notifications, which kvctl never sends");
-        }
         eventLoop = session.channel.eventLoop();
         return ensureWatchStarted().begun().thenApply(started -> subscribe(session, command, topics));
+    }
+
+    private static boolean isNotificationChannel(byte[] name) {
+        return NOTIFICATION_CHANNEL.matcher(new String(name, StandardCharsets.ISO_8859_1)).lookingAt();
     }
 
     /** Returns the number of subscriptions on this node that match the given channel. */
