@@ -1,13 +1,10 @@
 package kvctl.node;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
@@ -31,7 +28,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
-import org.slf4j.LoggerFactory;
 import redis.clients.jedis.Jedis;
 
 /** Tests Redis pub/sub with publishers and subscribers on different nodes of a cluster. */
@@ -75,7 +71,8 @@ final class RedisPubSubTest {
     @Test
     void keyspaceSubscriptionsAreRefused() throws IOException {
         try (RawClient client = new RawClient(cluster.node(1))) {
-            for (String command : List.of("subscribe a __keyevent@0__:set", "psubscribe __keyspace@0__:*", "psubscribe __key*")) {
+            for (String command :
+                    List.of("subscribe a __keyevent@0__:set", "psubscribe __keyspace@0__:*", "psubscribe __key*")) {
                 client.sendBytes((command + "\r\n").getBytes(UTF_8));
                 assertThat(client.readLine()).startsWith("-ERR kvctl sends no keyspace notifications");
             }

@@ -1,7 +1,5 @@
 package kvctl.node;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -21,6 +19,8 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Response;
 import redis.clients.jedis.Transaction;
@@ -109,11 +109,20 @@ final class RedisTransactionsTest {
 
     /** A time that had been converted to a TTL would be off by the latency of the writes. */
     @ParameterizedTest
-    @ValueSource(strings = {"set K 1 exat S", "set K 1 pxat S000", "getex K exat S", "getex K pxat S000", "expireat K S", "pexpireat K S000"})
+    @ValueSource(
+            strings = {
+                "set K 1 exat S",
+                "set K 1 pxat S000",
+                "getex K exat S",
+                "getex K pxat S000",
+                "expireat K S",
+                "pexpireat K S000"
+            })
     void absoluteExpiryTimeStaysExact(String command) throws IOException {
-        String commands = "set K 1, " + command + ", incr K, append K 0, setbit K 7 1, set K 2 keepttl, copy K K2 replace,"
-                + " rename K2 K, pexpireat K S000 gt, pexpireat K S000 lt, pexpiretime K, expiretime K,"
-                + " pexpireat K S001 gt, pexpiretime K";
+        String commands =
+                "set K 1, " + command + ", incr K, append K 0, setbit K 7 1, set K 2 keepttl, copy K K2 replace,"
+                        + " rename K2 K, pexpireat K S000 gt, pexpireat K S000 lt, pexpiretime K, expiretime K,"
+                        + " pexpireat K S001 gt, pexpiretime K";
 
         assertThat(runPipeline(commands.replace("K", "{at}").replace("S", "4000000000")))
                 .endsWith(":0 :0 :4000000000000 :4000000000 :1 :4000000000001");

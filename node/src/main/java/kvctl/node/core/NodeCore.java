@@ -1,9 +1,9 @@
 package kvctl.node.core;
 
-import java.util.function.LongSupplier;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator.SplittableGenerator;
 import kvctl.node.control.ControlMessage;

@@ -1,6 +1,5 @@
 package kvctl.node.core;
 
-import kvctl.protocol.AbsoluteExpiry;
 import java.util.List;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
@@ -15,6 +14,7 @@ import kvctl.node.kv.command.RestoreSessionsCommand;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.node.kv.command.WriteCommand;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Feature;
 import kvctl.protocol.Limits;
@@ -238,7 +238,9 @@ final class WriteHandler implements RequestCallback.Handler {
                 restore.shardId() < groups.shardCount() ? groups.groupIdForShard(restore.shardId()) : ShardMap.NO_GROUP;
         boolean hasTtls = Response.Row.anyEnds(restore.rows());
         boolean isAbsolute = AbsoluteExpiry.isUsedBy(restore.rows());
-        Refused rejection = isAbsolute ? versionGate.checkAbsoluteExpiry() : groups.checkNodesSupport(Feature.RESTORE_WITH_NEW_VERSIONS);
+        Refused rejection = isAbsolute
+                ? versionGate.checkAbsoluteExpiry()
+                : groups.checkNodesSupport(Feature.RESTORE_WITH_NEW_VERSIONS);
         if (rejection == null) {
             rejection = checkWritable(groupId, restore.shardId(), false);
         }
@@ -249,7 +251,11 @@ final class WriteHandler implements RequestCallback.Handler {
                     pending,
                     groupId,
                     restore.shardId(),
-                    stampMs -> RestoreCommand.encode(restore, groups.shardCount(), stampMs, issueWallClock(groupId, restore.shardId(), isAbsolute)));
+                    stampMs -> RestoreCommand.encode(
+                            restore,
+                            groups.shardCount(),
+                            stampMs,
+                            issueWallClock(groupId, restore.shardId(), isAbsolute)));
         } else {
             propose(pending, groupId, () -> RestoreCommand.encode(restore, groups.shardCount(), 0, 0));
         }
@@ -303,11 +309,7 @@ final class WriteHandler implements RequestCallback.Handler {
         }
         if (rejection == null) {
             Txn logged = txn.hasAbsentSinceCondition() ? txn.withoutAbsentSinceConditions() : txn;
-            proposeWithTimestamp(
-                    pending,
-                    groupId,
-                    shardId,
-                    stampMs -> {
+            proposeWithTimestamp(pending, groupId, shardId, stampMs -> {
                 long wallClockMs = issueWallClock(groupId, shardId, AbsoluteExpiry.isUsedBy(txn));
                 byte[] command = new TxnCommand(shardId, transact.tag(), stampMs, wallClockMs, logged).encode();
                 return upgrades.wrapCommandIfUpgradeDue(groupId, shardId, command, true);

@@ -1,8 +1,7 @@
 package kvctl.node.core;
 
-import kvctl.node.kv.KvStateMachine;
-import kvctl.protocol.AbsoluteExpiry;
 import kvctl.node.control.ControlMessageSender;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Feature;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Request;

@@ -1,20 +1,20 @@
 package kvctl.node.kv;
 
-import java.util.function.Predicate;
-import kvctl.storage.common.RowVisitor;
-import kvctl.protocol.AbsoluteExpiry;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Predicate;
 import kvctl.node.kv.command.RestoreCommand;
 import kvctl.node.memory.MemoryBudget;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.raft.Invariant;
 import kvctl.storage.GroupTables;
 import kvctl.storage.common.CodeProbe;
+import kvctl.storage.common.RowVisitor;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -201,7 +201,8 @@ final class KeyTable {
     }
 
     /** Records where one range of the index begins. {@code indexKey} is null unless a sweep has stopped there. */
-    private static void setNextExpiry(ShardMetadata shard, boolean isAbsolute, long expiryMs, byte @Nullable [] indexKey) {
+    private static void setNextExpiry(
+            ShardMetadata shard, boolean isAbsolute, long expiryMs, byte @Nullable [] indexKey) {
         if (isAbsolute) {
             shard.nextAbsoluteExpiry = expiryMs;
             shard.local.nextAbsoluteExpiryKey = indexKey;

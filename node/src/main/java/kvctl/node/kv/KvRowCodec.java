@@ -1,11 +1,11 @@
 package kvctl.node.kv;
 
-import kvctl.protocol.AbsoluteExpiry;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.HexFormat;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.storage.RowChecksum;

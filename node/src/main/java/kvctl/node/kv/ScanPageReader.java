@@ -1,9 +1,9 @@
 package kvctl.node.kv;
 
-import kvctl.protocol.AbsoluteExpiry;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Response;
 import kvctl.storage.common.DiskWaitTimer;
 import kvctl.storage.common.RowCursor;
@@ -52,7 +52,13 @@ final class ScanPageReader implements RowVisitor {
      * @param wallClockMs the Unix time that serves both purposes for absolute expiry times
      * @param reportsAbsoluteExpiry whether a row reports such a time as it is, instead of the remaining TTL
      */
-    record ShardRange(byte[] prefix, long expiryCutoffMs, long timeMs, long wallClockMs, boolean reportsAbsoluteExpiry, long versionFloor) {
+    record ShardRange(
+            byte[] prefix,
+            long expiryCutoffMs,
+            long timeMs,
+            long wallClockMs,
+            boolean reportsAbsoluteExpiry,
+            long versionFloor) {
         boolean isExpired(byte[] row) {
             return KvRowCodec.remainingMs(KvRowCodec.expiryMs(row), expiryCutoffMs, wallClockMs) <= 0;
         }

@@ -1,9 +1,9 @@
 package kvctl.node.kv;
 
-import kvctl.protocol.AbsoluteExpiry;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.node.kv.command.ClockTickCommand;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Limits;
 
 /**

@@ -1,7 +1,7 @@
 package kvctl.node.kv;
 
-import kvctl.protocol.AbsoluteExpiry;
 import java.util.Locale;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;

@@ -1,6 +1,5 @@
 package kvctl.node.kv;
 
-import kvctl.protocol.AbsoluteExpiry;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -108,11 +107,11 @@ public final class ShardReader {
      */
     public Response getMany(int shardId, Request.GetMany request) {
         ShardMetadata shard = shards.getOrDefault(shardId);
+        ShardRange range = rangeOf(shard, EMPTY, true);
         if (!shard.isServed()) {
             return shard.wrongGroupResponse();
         }
         shard.local.reads++;
-        ShardRange range = rangeOf(shard, EMPTY, true);
         List<Response.Row> found = new ArrayList<>();
         long maxBytes = request.includesValues() ? Limits.MAX_ENTRY_BYTES : Limits.MAX_TXN_ACCESSED_BYTES;
         long bytes = 0;
@@ -275,7 +274,9 @@ public final class ShardReader {
                 ShardMetadata.rowKey(shard.id, prefix),
                 shard.timeMs,
                 shard.estimateShardClockMs(nowMs.getAsLong()),
-                wallClockMs(shard), reportsAbsoluteExpiry, shard.versionFloor);
+                wallClockMs(shard),
+                reportsAbsoluteExpiry,
+                shard.versionFloor);
     }
 
     /** Returns the row key at which a scan starts, which is not before its range. */

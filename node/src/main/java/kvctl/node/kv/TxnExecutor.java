@@ -1,6 +1,5 @@
 package kvctl.node.kv;
 
-import kvctl.protocol.AbsoluteExpiry;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -8,6 +7,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;

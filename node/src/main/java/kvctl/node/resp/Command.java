@@ -16,7 +16,10 @@ record Command(RedisCommand type, byte[][] args) {
 
     /** Returns true for a read that a plain get can answer. A get does not report an absolute expiry time. */
     boolean isSingleKeyRead() {
-        return type.kind == RedisCommand.Kind.READ && type.lastKey == 1 && type != RedisCommand.EXPIRETIME && type != RedisCommand.PEXPIRETIME;
+        return type.kind == RedisCommand.Kind.READ
+                && type.lastKey == 1
+                && type != RedisCommand.EXPIRETIME
+                && type != RedisCommand.PEXPIRETIME;
     }
 
     /** Returns true for a {@code SET} without options. */

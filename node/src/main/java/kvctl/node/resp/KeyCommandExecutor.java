@@ -54,8 +54,9 @@ final class KeyCommandExecutor {
         return switch (command) {
             case MGET, EXISTS, TOUCH, DEL, UNLINK, MSET ->
                 new MultiKeyCommandExecutor(gateway, session, client, command, args, allowStale).run();
-            case EXPIRETIME, PEXPIRETIME -> OptimisticTxnRunner.readExpiryTime(
-                    allowStale ? client.with(staleReads(gateway, key)) : client, command, args);
+            case EXPIRETIME, PEXPIRETIME ->
+                OptimisticTxnRunner.readExpiryTime(
+                        allowStale ? client.with(staleReads(gateway, key)) : client, command, args);
             case APPEND ->
                 trackIfOutcomeUnknown(key, quorumClient().appendAsync(key, args[2]))
                         .thenApply(done -> Reply.ofInteger(done.valueBytes()));

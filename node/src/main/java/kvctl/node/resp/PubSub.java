@@ -1,6 +1,5 @@
 package kvctl.node.resp;
 
-import java.util.regex.Pattern;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.EventLoop;
 import java.nio.ByteBuffer;
@@ -15,6 +14,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import kvctl.client.KvClient;
 import kvctl.client.Watch;
 import kvctl.node.gateway.ChunkedContent;
@@ -66,7 +66,7 @@ final class PubSub {
     private final Map<Topic, Set<Subscriber>> patterns = new HashMap<>();
     private final MemoryShare memory;
     private EventLoop eventLoop;
-    
+
     private @Nullable Watch watch;
     private @Nullable Future<?> lingerTimer;
 
@@ -155,7 +155,9 @@ final class PubSub {
     }
 
     private static boolean isNotificationChannel(byte[] name) {
-        return NOTIFICATION_CHANNEL.matcher(new String(name, StandardCharsets.ISO_8859_1)).lookingAt();
+        return NOTIFICATION_CHANNEL
+                .matcher(new String(name, StandardCharsets.ISO_8859_1))
+                .lookingAt();
     }
 
     /** Returns the number of subscriptions on this node that match the given channel. */

@@ -1,7 +1,7 @@
 package kvctl.node.server;
 
-import kvctl.protocol.AbsoluteExpiry;
 import java.util.List;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.FaultKind;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Feature;

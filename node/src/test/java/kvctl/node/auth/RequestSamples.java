@@ -21,6 +21,7 @@ public final class RequestSamples {
             new Request.Get(KEY),
             new Request.ReadAs(new Request.Get(KEY), Freshness.STALE),
             new Request.Explain(1, new Request.Get(KEY)),
+            new Request.GetMany(List.of(KEY), true),
             new Request.GetWay(1),
             new Request.Scan(0, EMPTY, EMPTY, 10),
             new Request.MergedScan(List.of(0, 1), EMPTY, EMPTY, 10),

@@ -84,7 +84,8 @@ final class AbsoluteExpiryTest {
     @Test
     void keyExpiresAtItsTimeAfterAMigration() {
         putKeys();
-        send(new Request.Reconfigure(1, 1, 0, false, new Change.Join(List.of(new Change.NewGroup("g2", List.of(1), 1)))));
+        send(new Request.Reconfigure(
+                1, 1, 0, false, new Change.Join(List.of(new Change.NewGroup("g2", List.of(1), 1)))));
         send(new Request.Reconfigure(1, 2, 0, false, new Change.Leave(List.of("g1"))));
         node.send();
         assertThat(send(new Request.Get("absolute".getBytes(UTF_8))).groupId()).isEqualTo(2);

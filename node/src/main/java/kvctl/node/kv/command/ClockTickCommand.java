@@ -47,8 +47,11 @@ public record ClockTickCommand(int shardId, long timestampMs, int maxRows, long 
     public static ClockTickCommand decode(byte[] bytes) {
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);
-            ClockTickCommand tick =
-                    new ClockTickCommand(in.varint(Limits.MAX_SHARDS - 1), in.varint(), in.varint(Integer.MAX_VALUE), bytes[0] == OPCODE ? 0 : in.varint());
+            ClockTickCommand tick = new ClockTickCommand(
+                    in.varint(Limits.MAX_SHARDS - 1),
+                    in.varint(),
+                    in.varint(Integer.MAX_VALUE),
+                    bytes[0] == OPCODE ? 0 : in.varint());
             in.end();
             return tick;
         } catch (ProtocolException e) {

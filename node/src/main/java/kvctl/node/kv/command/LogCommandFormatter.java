@@ -1,11 +1,11 @@
 package kvctl.node.kv.command;
 
-import kvctl.protocol.AbsoluteExpiry;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.IntFunction;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Request;
 import kvctl.protocol.Txn;
 import kvctl.raft.Members;

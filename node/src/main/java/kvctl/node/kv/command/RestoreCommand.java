@@ -1,8 +1,8 @@
 package kvctl.node.kv.command;
 
-import kvctl.protocol.AbsoluteExpiry;
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Limits;
@@ -23,7 +23,13 @@ import org.jspecify.annotations.Nullable;
  *     nor TTLs.
  */
 public record RestoreCommand(
-        int shardId, Request.Tag tag, long version, long timestampMs, long wallClockMs, List<Response.Row> rows, boolean keepsVersions)
+        int shardId,
+        Request.Tag tag,
+        long version,
+        long timestampMs,
+        long wallClockMs,
+        List<Response.Row> rows,
+        boolean keepsVersions)
         implements DeduplicatedCommand {
     private static final int LEGACY_OPCODE = 32;
     private static final int LEGACY_OPCODE_WITH_TTLS = 34;
@@ -34,8 +40,7 @@ public record RestoreCommand(
     private static final int ROW_OVERHEAD_BYTES = 16;
 
     public static boolean matchesOpcode(byte[] bytes) {
-        return bytes.length > 0
-                && (bytes[0] == OPCODE || bytes[0] == OPCODE_WITH_WALL_CLOCK || isLegacy(bytes[0]));
+        return bytes.length > 0 && (bytes[0] == OPCODE || bytes[0] == OPCODE_WITH_WALL_CLOCK || isLegacy(bytes[0]));
     }
 
     private static boolean isLegacy(int opcode) {

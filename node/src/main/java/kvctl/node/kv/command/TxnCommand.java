@@ -16,7 +16,8 @@ import kvctl.protocol.Txn;
  * @param timestampMs the shard time at which the leader proposed the command
  * @param wallClockMs the Unix time at which the leader proposed the command, or 0
  */
-public record TxnCommand(int shardId, Request.Tag tag, long timestampMs, long wallClockMs, Txn txn) implements DeduplicatedCommand {
+public record TxnCommand(int shardId, Request.Tag tag, long timestampMs, long wallClockMs, Txn txn)
+        implements DeduplicatedCommand {
     private static final int OPCODE = 33;
     static final int OPCODE_WITH_WALL_CLOCK = 41;
 
@@ -60,7 +61,11 @@ public record TxnCommand(int shardId, Request.Tag tag, long timestampMs, long wa
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);
             TxnCommand command = new TxnCommand(
-                    in.varint(Limits.MAX_SHARDS - 1), DeduplicatedCommand.readRequestId(in), in.varint(), bytes[0] == OPCODE ? 0 : in.varint(), Txn.read(in));
+                    in.varint(Limits.MAX_SHARDS - 1),
+                    DeduplicatedCommand.readRequestId(in),
+                    in.varint(),
+                    bytes[0] == OPCODE ? 0 : in.varint(),
+                    Txn.read(in));
             in.end();
             return command;
         } catch (ProtocolException e) {

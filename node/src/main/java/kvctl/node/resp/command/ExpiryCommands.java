@@ -1,12 +1,12 @@
 package kvctl.node.resp.command;
 
-import kvctl.protocol.AbsoluteExpiry;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn.Condition;
 
@@ -93,12 +93,11 @@ final class ExpiryCommands {
         byte[] key = args[1];
         Set<String> options = parseOptions(args);
         long ttlMs = unit.parseTtlMs(unit.setCommand, args[2], txn);
-        
+
         boolean met = txn.checkCondition(Condition.exists(key))
                 && (!options.contains("NX") || txn.checkCondition(Condition.hasNoTtl(key)))
                 && (!options.contains("XX") || txn.checkCondition(Condition.hasTtl(key)))
-                && (!options.contains("GT")
-                        || txn.checkCondition(Condition.ttlBelow(key, ttlMs)))
+                && (!options.contains("GT") || txn.checkCondition(Condition.ttlBelow(key, ttlMs)))
                 && (!options.contains("LT") || txn.checkCondition(Condition.ttlAbove(key, ttlMs)));
         if (met) {
             setTtlOrDelete(key, ttlMs, txn);

@@ -1,6 +1,5 @@
 package kvctl.node.resp.command;
 
-import kvctl.protocol.AbsoluteExpiry;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -9,6 +8,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
 import kvctl.protocol.Txn.Condition;

@@ -1,7 +1,5 @@
 package kvctl.node.resp.command;
 
-import kvctl.protocol.Request;
-import kvctl.protocol.AbsoluteExpiry;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import java.util.Arrays;
@@ -18,9 +16,11 @@ import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.node.gateway.Gateway;
 import kvctl.node.memory.MemoryReservation;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Feature;
 import kvctl.protocol.Limits;
+import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
 
@@ -268,12 +268,14 @@ public final class OptimisticTxnRunner {
         long nowMs = System.currentTimeMillis();
         List<Txn.Condition> conditions = txn.withoutAbsentSinceConditions().conditions().stream()
                 .map(each -> AbsoluteExpiry.isUsedBy(each)
-                        ? new Txn.Condition(each.test(), each.key(), AbsoluteExpiry.toTtlMs(each.number(), nowMs), each.value())
+                        ? new Txn.Condition(
+                                each.test(), each.key(), AbsoluteExpiry.toTtlMs(each.number(), nowMs), each.value())
                         : each)
                 .toList();
         List<Txn.Write> writes = txn.writes().stream()
                 .map(each -> AbsoluteExpiry.isUsedBy(each)
-                        ? new Txn.Write(each.action(), each.key(), each.value(), AbsoluteExpiry.toTtlMs(each.number(), nowMs))
+                        ? new Txn.Write(
+                                each.action(), each.key(), each.value(), AbsoluteExpiry.toTtlMs(each.number(), nowMs))
                         : each)
                 .toList();
         return new Txn(conditions, writes);

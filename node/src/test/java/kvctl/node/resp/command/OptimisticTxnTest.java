@@ -1,6 +1,5 @@
 package kvctl.node.resp.command;
 
-import kvctl.protocol.AbsoluteExpiry;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -9,6 +8,7 @@ import java.util.Arrays;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Txn;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
