@@ -45,8 +45,10 @@ final class ExistingFileIT {
 
         CommandResult result = kvctl.runScript(Files.writeString(dir.resolve("script"), script));
 
-        assertThat(file).hasContent(TOPOLOGY);
-        assertThat(result.code()).isNotZero();
+        // A scheduled backup must not fail, so it renames the file. All other commands refuse.
+        boolean renames = output.argument().equals("backup FILE");
+        assertThat(renames ? dir.resolve("topology-1.yaml") : file).hasContent(TOPOLOGY);
+        assertThat(result.code() == 0).as(result.err()).isEqualTo(renames);
         assertThat(result.err()).contains("topology.yaml");
     }
 }
