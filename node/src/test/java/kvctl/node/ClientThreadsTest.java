@@ -35,6 +35,7 @@ import kvctl.protocol.Change;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
+import kvctl.protocol.SavedSessions;
 import kvctl.protocol.Txn;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -317,6 +318,9 @@ class ClientThreadsTest {
                         case "UnaryOperator" -> UnaryOperator.identity();
                         case "List" -> List.of();
                         case "Change" -> new Change.Move(0, "g1");
+                        case "GetMany" -> new Request.GetMany(List.of(utf8Bytes(key)), true);
+                        case "Id" -> SavedSessions.Id.ZERO;
+                        case "SavedSessions" -> new SavedSessions(SavedSessions.Id.ZERO, List.of());
                         case "OfFaults" -> new Request.ListFaults();
                         case "SteerMoves" -> new Request.SteerMoves(false, -1);
                         default -> throw new AssertionError("Add an argument of " + type + " for " + target);
