@@ -9,8 +9,13 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.cli.SimulatedShell;
+import kvctl.client.AdminClient;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Limits;
+import kvctl.protocol.Response;
+import kvctl.protocol.Shards;
 import kvctl.protocol.Txn;
+import kvctl.text.Bytes;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -84,6 +89,23 @@ final class ExportConsistencyTest {
         });
 
         assertExportIsConsistent("{bank} --timeout 20s", ACCOUNTS + 2 * LARGE_ROWS);
+    }
+
+    @Test
+    void absoluteExpiryTimeInSnapshotIsExportedAsTtl() {
+        byte[] key = Bytes.fromText("{bank}m");
+        var row = new Response.Row(key, key, 1, AbsoluteExpiry.encode(Limits.MAX_TTL_MS));
+        AdminClient admin = kvctl.client().admin();
+        var write = admin.shardMapAsync()
+                .thenCompose(
+                        map -> admin.restoreAsync(Shards.forKey(key, map.shardGroups().length), 1, List.of(row), null));
+        kvctl.run("sleep 1s").assertSuccess();
+        assertThat(write).isCompleted();
+
+        String export = kvctl.run("export {bank}m").assertSuccess().out();
+
+        String ttl = export.split("ttl_ms=", -1)[1].lines().findFirst().orElseThrow();
+        assertThat(Long.parseLong(ttl)).isBetween(1L, Limits.MAX_TTL_MS);
     }
 
     private void assertExportIsConsistent(String arguments, int keys) {
