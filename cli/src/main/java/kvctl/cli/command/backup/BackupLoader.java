@@ -176,7 +176,7 @@ public final class BackupLoader {
             throw new UserException(
                     ExitCode.of(e.code().exitCode()),
                     "No key was restored, but watches on some shards may have been stopped. " + e.getMessage(),
-                    "run the restore again once all groups accept writes",
+                    "run the restore again once all nodes have this release and all groups accept writes",
                     e);
         }
     }
