@@ -124,6 +124,9 @@ class WebUiServerTest {
         assertThat(fetchResponse("POST", run, "get a \\| cat"))
                 .contains("\"code\":2")
                 .contains("only in a terminal");
+        for (String line : List.of("delete a | cat", "kvctl delete a; kvctl get b")) {
+            assertThat(fetchResponse("POST", run, line)).contains("\"code\":2", "an unquoted");
+        }
         assertThat(fetchResponse("POST", run, "repl")).contains("\"code\":2").contains("in a terminal: kvctl repl");
         assertThat(fetchResponse("POST", run, "x".repeat(70_000))).startsWith("HTTP/1.1 413");
     }
