@@ -103,9 +103,12 @@ final class BenchTest {
     @Test
     void fillFailsIfItStopsWhileItsWritesAreInFlight() {
         kvctl.run("delay all 5ms").assertSuccess();
-        kvctl.cluster().later(100, () -> kvctl.cluster().kill(List.of("n1", "n2", "n3")));
+        kvctl.cluster().later(100, () -> kvctl.cluster().pause(List.of("n1", "n2", "n3")));
 
-        kvctl.run("bench --fill --keys 20000 --timeout 60s").assertExitCode(6);
+        assertThat(kvctl.run("bench --fill --keys 20000 --timeout 60s")
+                        .assertExitCode(6)
+                        .err())
+                .contains("Not all writes were acknowledged.");
     }
 
     @Test
