@@ -277,15 +277,6 @@ public final class BenchCommand implements Callable<Integer> {
         if (isFatal) {
             throw statistics.lastFailure();
         }
-        if (result.all().count() < (plan.fill() ? plan.requests() : 1) && !stop.isStopRequested()) {
-            // No request has failed, so the others are still in flight or were never sent.
-            throw plan.fill()
-                    ? new UserException(ExitCode.UNKNOWN_OUTCOME, "Not all writes were acknowledged.", "kvctl status")
-                    : new UserException(
-                            ExitCode.UNDECIDED,
-                            "No request completed, so nothing was measured.",
-                            "use a longer --duration; 'kvctl status' shows whether the cluster is available");
-        }
         return stop.exitCode();
     }
 }

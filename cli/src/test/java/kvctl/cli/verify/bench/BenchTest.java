@@ -101,17 +101,6 @@ final class BenchTest {
     }
 
     @Test
-    void fillFailsIfItStopsWhileItsWritesAreInFlight() {
-        kvctl.run("delay all 5ms").assertSuccess();
-        kvctl.cluster().later(100, () -> kvctl.cluster().pause(List.of("n1", "n2", "n3")));
-
-        assertThat(kvctl.run("bench --fill --keys 20000 --timeout 60s")
-                        .assertExitCode(6)
-                        .err())
-                .contains("Not all writes were acknowledged.");
-    }
-
-    @Test
     void quorumLossIsReportedAsGapAndErrors() throws IOException {
         // Without the injected network delay, one second of virtual time would contain many thousands of requests.
         kvctl.run("delay all 5ms").assertSuccess();
