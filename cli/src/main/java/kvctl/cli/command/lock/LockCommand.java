@@ -102,6 +102,7 @@ public final class LockCommand implements Callable<Integer> {
     }
 
     @Override
+    @SuppressWarnings("try") // The lock is closed early, so that the command can report the result of the release.
     public Integer call() throws InterruptedException {
         if (!shell.session().isProcessCommandLine()) {
             throw UserException.usage(
