@@ -46,6 +46,7 @@ final class NodeProcess {
         command.addAll(Topology.Settings.DEFAULT.jvmFlags());
         command.addAll(jvmFlags);
         command.addAll(List.of("-XX:TieredStopAtLevel=1", "--add-opens", "java.base/sun.nio.ch=ALL-UNNAMED"));
+        command.add("--enable-native-access=ALL-UNNAMED");
         command.addAll(List.of("-cp", System.getProperty("java.class.path"), NodeProcess.class.getName()));
         command.addAll(List.of(topology.toString(), name, data.toString()));
         command.addAll(List.of(launcher));
