@@ -57,7 +57,8 @@ final class CancelledWriteTest {
         }
     }
 
+    /** Returns the keys, versions and values, and whether each key has a TTL. The remaining time counts down. */
     private static String readVersions(SimulatedShell kvctl) {
-        return kvctl.run("scan -o tsv").assertSuccess().out();
+        return kvctl.run("scan -o tsv").assertSuccess().out().replaceAll("ttl_ms=\\d+", "ttl");
     }
 }

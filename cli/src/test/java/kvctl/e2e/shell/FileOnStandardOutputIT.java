@@ -75,7 +75,7 @@ final class FileOnStandardOutputIT {
     @ParameterizedTest
     @ValueSource(strings = {"backup", "export --out"})
     void stagedDataIsPrivate(String command) throws Exception {
-        run("umask 0; \"$KVCTL\" " + command + " data").assertSuccess();
+        run("rm -f data; umask 0; \"$KVCTL\" " + command + " data").assertSuccess();
 
         assertThat(Files.getPosixFilePermissions(dir.resolve("data")))
                 .isEqualTo(PosixFilePermissions.fromString("rw-------"));
