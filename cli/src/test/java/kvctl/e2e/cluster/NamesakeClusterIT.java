@@ -13,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import kvctl.cli.core.syntax.CommandInfo;
 import kvctl.cli.core.syntax.CommandTable;
@@ -113,6 +114,9 @@ final class NamesakeClusterIT {
     /** The commands that run until they are stopped. Like all others, they get their clients from {@code Target}. */
     private static final Set<String> INTERACTIVE = Set.of("ui", "top", "repl", "record");
 
+    /** The commands that are refused unless a script continues after them. */
+    private static final Pattern NEEDS_SESSION = Pattern.compile("client|(check|nemesis) start");
+
     @TempDir
     Path directory;
 
@@ -132,6 +136,9 @@ final class NamesakeClusterIT {
 
             for (String line : commandLines()) {
                 String[] args = ("--timeout 1s " + line.replace("DIR", directory.toString())).split(" ");
+                if (NEEDS_SESSION.matcher(line).lookingAt()) {
+                    args = new String[] {"--timeout", "1s", "-e", line, "-e", "get city"};
+                }
                 CommandResult result = line.startsWith("lock ") ? own.runInSubprocess(args) : own.run(args);
                 assertThat(result.out() + result.err()).as(line).doesNotContain(SECRET);
                 assertThat(requestCounters(own.basePort())).as(line).isEqualTo(before);
@@ -239,7 +246,8 @@ final class NamesakeClusterIT {
     private CommandResult runAfterChangeOfCurrentCluster(KvctlRunner kvctl, String line) throws Exception {
         kvctl.clusterDir("demo").choose();
         Path current = directory.resolve("own/current");
-        CommandResult result = kvctl.run("--timeout=1s", "-e", "echo bystander \\| tee " + current, "-e", line);
+        CommandResult result =
+                kvctl.run("--timeout=1s", "-e", "echo bystander \\| tee " + current, "-e", line, "-e", "echo");
         assertThat(result.out()).as(line).startsWith("bystander");
         return new CommandResult(result.code(), result.out().replaceFirst("bystander", ""), result.err());
     }

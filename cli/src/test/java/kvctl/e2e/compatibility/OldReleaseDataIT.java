@@ -302,8 +302,9 @@ final class OldReleaseDataIT {
         String topology = Pattern.compile("port: 4100(\\d)")
                 .matcher(Files.readString(home.resolve("clusters/demo/topology.yaml")))
                 .replaceAll(port -> "port: " + (kvctl.basePort() + Integer.parseInt(port.group(1)) - 1));
-        startCluster(
-                "-f", Files.writeString(temp.resolve("topology.yaml"), topology).toString());
+        Path file = Files.writeString(temp.resolve("topology.yaml"), topology);
+        // The cluster was created in another directory, so the file needs its name to take it over.
+        startCluster("-f", file.toString(), "--name", "demo");
     }
 
     /**
