@@ -127,7 +127,7 @@ final class MultiKeyCommandExecutor {
     }
 
     private Reply tooLargeError(String limit) {
-        return Reply.error("ERR " + command + " is too large to be atomic. " + limit + " To go on, request fewer keys"
+        return Reply.error("ERR " + command + " is too large to be atomic. " + limit + " Request fewer keys"
                 + " at a time, or set '" + SPLIT_SETTING + "' in the topology, which lets kvctl split the command.");
     }
 

@@ -95,22 +95,17 @@ public final class BackupSaver {
             sources.describeUnappliedEntries().forEach(shell.output()::printWarning);
         }
         String cluster = connection.fetchShardMap().clusterId();
-        long lifetimeId = currentLifetimeId();
+        long lifetimeId = connection.lifetimeId();
         out.writeHeader(cluster, lifetimeId, shardCount);
         for (int shard = 0; shard < shardCount; shard++) {
             savedKeys += saveShardWithRetries(shard, out);
         }
-        if (lifetimeId != 0 && lifetimeId != currentLifetimeId()) {
+        if (lifetimeId != 0 && lifetimeId != connection.lifetimeId()) {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "The backup failed, because another cluster called '" + cluster + "' replaced this one meanwhile.",
                     "run the command again to save the new cluster");
         }
-    }
-
-    private long currentLifetimeId() {
-        return connection.sendAndAwait(
-                client -> CompletableFuture.completedFuture(client.admin().lifetimeId()));
     }
 
     /**

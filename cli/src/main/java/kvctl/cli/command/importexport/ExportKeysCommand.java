@@ -9,7 +9,6 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
 import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.options.ResultFiles;
 import kvctl.cli.core.output.AtomicOutputStream;
@@ -192,7 +191,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
         Reads reads = ReadOptions.resolveReadMode(shell, level, node);
         byte[] prefixBytes = Bytes.fromText(prefix);
         int shardCount = connection.fetchShardMapOrCached().shardGroups().length;
-        long lifetimeId = lifetimeId(connection);
+        long lifetimeId = connection.lifetimeId();
         int onlyShard = Shards.forPrefix(prefixBytes, shardCount);
         int nextShard = Math.max(0, onlyShard);
         int endShard = onlyShard < 0 ? shardCount : onlyShard + 1;
@@ -212,15 +211,10 @@ public final class ExportKeysCommand implements Callable<Integer> {
                 }
             }
         }
-        if (lifetimeId != 0 && lifetimeId != lifetimeId(connection)) {
+        if (lifetimeId != 0 && lifetimeId != connection.lifetimeId()) {
             throw new UserException(
                     ExitCode.CONFLICT, "Another cluster with the same name replaced this one during the export.", null);
         }
-    }
-
-    private static long lifetimeId(ClusterConnection connection) {
-        return connection.sendAndAwait(
-                client -> CompletableFuture.completedFuture(client.admin().lifetimeId()));
     }
 
     /** Writes the rows. The output is closed only after the last one, so that a partial result does not look complete. */

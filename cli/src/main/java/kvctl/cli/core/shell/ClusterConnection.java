@@ -277,6 +277,11 @@ public final class ClusterConnection implements AutoCloseable {
         return await(send(request));
     }
 
+    /** Returns the lifetime id of the cluster that the client has last reached, or 0 if it is not known. */
+    public long lifetimeId() {
+        return client().admin().lifetimeId();
+    }
+
     /** Sends a request without waiting for its response, which the caller passes to {@link #await}. */
     public <T> CompletableFuture<T> send(Function<KvClient, CompletableFuture<T>> request) {
         return request.apply(client());
