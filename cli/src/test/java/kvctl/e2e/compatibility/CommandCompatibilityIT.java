@@ -40,10 +40,12 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
 final class CommandCompatibilityIT {
     /**
-     * The intended differences by example or script name, as a failure prints them. Each belongs in the upgrade notes.
+     * The intended differences by example or script name, as a failure prints them. Each belongs in the changelog.
      * A listed difference that no longer occurs fails the test.
      */
-    private static final Map<String, List<String>> INTENDED_DIFFERENCES = Map.of();
+    private static final Map<String, List<String>> INTENDED_DIFFERENCES = Map.of(
+            // The fixture's users.csv is a hand-written input of another example, which an export must not replace.
+            "kvctl export user: --out users.csv", List.of("exits with 2 instead of 0"));
 
     /**
      * An election in one of the clusters changes what commands such as {@code doctor} report. For examples that start
