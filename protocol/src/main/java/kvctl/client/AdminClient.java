@@ -300,6 +300,17 @@ public final class AdminClient {
     }
 
     /**
+     * Sends a {@link Request.PutMany}. The lists and their contents are not copied. If the outcome is unknown, the
+     * exception has the request id of the first put.
+     *
+     * @return a future whose result holds a {@link Response.WrittenMany}
+     */
+    @Internal
+    public CompletableFuture<Result> putManyAsync(List<byte[]> keys, List<byte[]> values) {
+        return calls.startPutMany(keys, values);
+    }
+
+    /**
      * Fetches one page of a point-in-time snapshot of a shard, as a backup does. The TTL of a key that a Redis client
      * has given an absolute expiry time is 2^62 plus that Unix time in milliseconds, which {@link #restoreAsync} accepts.
      *

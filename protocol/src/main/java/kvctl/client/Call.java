@@ -99,6 +99,9 @@ final class Call implements Runnable {
 
     final boolean isWrite;
 
+    /** The number of consecutive request ids that a write takes, of which {@link #tag} is the first. */
+    final int requestIdCount;
+
     /** Whether this is a get or a scan of one shard, to which a consistency level applies. */
     final boolean isRead;
 
@@ -228,6 +231,7 @@ final class Call implements Runnable {
         this.pinnedNodeId = builder.nodeId;
         this.pinnedAddress = builder.address;
         this.isWrite = builder.isWrite;
+        this.requestIdCount = builder.requestIdCount;
         this.isRead = builder.isRead;
         this.isReadProbe = builder.isReadProbe;
         this.isConfigChange = builder.isConfigChange;
@@ -352,6 +356,7 @@ final class Call implements Runnable {
         int nodeId;
         String address;
         boolean isWrite;
+        int requestIdCount = 1;
         boolean isRead;
         boolean isReadProbe;
         boolean isConfigChange;

@@ -226,11 +226,11 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
                 await(call, State.AWAITING_WINDOW, call.deadlineMs);
                 return;
             }
-            call.tag = session.allocateRequestId();
+            call.tag = session.allocateRequestIds(call.requestIdCount);
             if (call.future.requestId.trySet(call.tag)) {
                 call.session = session;
             } else {
-                session.markCompleted(call.tag.seq());
+                session.markCompleted(call.tag.seq(), call.requestIdCount);
                 call.tag = call.future.requestId.pinnedTag();
             }
         }

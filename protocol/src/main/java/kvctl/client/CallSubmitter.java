@@ -113,6 +113,15 @@ final class CallSubmitter {
         return startKeyOperation(op, builder, key, value);
     }
 
+    CompletableFuture<Result> startPutMany(List<byte[]> keys, List<byte[]> values) {
+        if (keys.isEmpty() || keys.size() > Request.PutMany.MAX_PUTS || keys.size() != values.size()) {
+            return badRequest("A request must have 1 to " + Request.PutMany.MAX_PUTS + " keys with one value each.");
+        }
+        Call.Builder builder = new Call.Builder("put", tag -> new Request.PutMany(tag, keys, values));
+        builder.requestIdCount = keys.size();
+        return startKeyOperation(Op.PUT, builder, keys.get(0), values.get(0));
+    }
+
     ClientFuture<Result> startTxn(Txn txn, @Nullable RequestId id) {
         Call.Builder builder = newTxnCall(txn);
         builder.requestId = id;

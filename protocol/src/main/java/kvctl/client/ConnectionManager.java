@@ -14,6 +14,7 @@ import kvctl.protocol.RefusalFact;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
+import kvctl.protocol.Shards;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -193,6 +194,13 @@ final class ConnectionManager {
             for (int i = 0; i < shardIds.size(); i++) {
                 watermarks[shardIds.get(i)] = sessionWatermark(shardIds.get(i))
                         .advanceTo(page.shardVersions().get(i));
+            }
+        } else if (read.op() == null && result.response() instanceof Response.WrittenMany written) {
+            List<byte[]> keys = ((Request.PutMany) read).keys();
+            for (int i = 0; i < keys.size(); i++) {
+                int shardId = Shards.forKey(keys.get(i), watermarks.length);
+                watermarks[shardId] =
+                        sessionWatermark(shardId).advanceTo(written.versions().get(i));
             }
         }
     }

@@ -21,27 +21,38 @@ final class DeduplicationSession {
     final Deque<Call> waitingWrites = new LinkedList<>();
 
     private final boolean[] completed = new boolean[Limits.MAX_SESSION_IN_FLIGHT];
+
+    /** The largest number of sequence numbers that one write of this session takes. */
+    private final int maxIdsPerWrite;
+
     private long completedBelow = 1;
     private long nextSeq = 1;
     private boolean retired;
 
-    DeduplicationSession(long sessionMs, long sessionRandom) {
+    DeduplicationSession(long sessionMs, long sessionRandom, int maxIdsPerWrite) {
+        this.maxIdsPerWrite = maxIdsPerWrite;
         this.sessionMs = sessionMs;
         this.sessionRandom = sessionRandom;
     }
 
     boolean hasWindowCapacity() {
-        return nextSeq - completedBelow < Limits.MAX_SESSION_IN_FLIGHT;
+        return nextSeq - completedBelow + maxIdsPerWrite <= Limits.MAX_SESSION_IN_FLIGHT;
     }
 
-    Request.WriteId allocateRequestId() {
-        completed[(int) (nextSeq % Limits.MAX_SESSION_IN_FLIGHT)] = false;
-        return new Request.WriteId(sessionMs, sessionRandom, nextSeq++, completedBelow);
+    /** Allocates {@code count} consecutive request ids, and returns the first. */
+    Request.WriteId allocateRequestIds(int count) {
+        Request.WriteId first = new Request.WriteId(sessionMs, sessionRandom, nextSeq, completedBelow);
+        for (int i = 0; i < count; i++) {
+            completed[(int) (nextSeq++ % Limits.MAX_SESSION_IN_FLIGHT)] = false;
+        }
+        return first;
     }
 
     /** Marks a write as completed: it has received its response or was never sent, and it will not be retried. */
-    void markCompleted(long seq) {
-        completed[(int) (seq % Limits.MAX_SESSION_IN_FLIGHT)] = true;
+    void markCompleted(long firstSeq, int count) {
+        for (int i = 0; i < count; i++) {
+            completed[(int) ((firstSeq + i) % Limits.MAX_SESSION_IN_FLIGHT)] = true;
+        }
         while (completedBelow < nextSeq && completed[(int) (completedBelow % Limits.MAX_SESSION_IN_FLIGHT)]) {
             completedBelow++;
         }
@@ -59,7 +70,7 @@ final class DeduplicationSession {
         long reportedSkewMs = Math.min(DAY_MS, rememberedFromMs - nowMs);
         long aheadMs = reportedSkewMs > 0 ? reportedSkewMs : 1000L << Math.min(tries, 22);
         long nextMs = Math.max(sessionMs, rememberedFromMs) + aheadMs;
-        return new DeduplicationSession(Math.max(nowMs, nextMs), random.nextLong());
+        return new DeduplicationSession(Math.max(nowMs, nextMs), random.nextLong(), maxIdsPerWrite);
     }
 
     /**

@@ -2,6 +2,7 @@ package kvctl.client;
 
 import java.util.Map;
 import java.util.TreeMap;
+import kvctl.protocol.Request;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,36 +16,44 @@ final class SessionManager {
     /** The sessions of urgent writes that have found the window of their shard's ordinary session full. */
     private final Map<Integer, DeduplicationSession> overflowSessions = new TreeMap<>();
 
+    /** The sessions of {@link Request.PutMany} calls by group, each of which is used in all of the group's shards. */
+    private final Map<Integer, DeduplicationSession> groupSessions = new TreeMap<>();
+
     SessionManager(Transport transport) {
         this.transport = transport;
     }
 
     /** Returns the session from which a write gets its request id, or on which it waits if the window is full. */
     DeduplicationSession sessionFor(Call call) {
-        DeduplicationSession session = currentSession(sessions, call.shardId);
-        return call.isUrgent && !session.hasWindowCapacity() ? currentSession(overflowSessions, call.shardId) : session;
+        if (call.requestIdCount > 1) {
+            return currentSession(groupSessions, call.groupId, Request.PutMany.MAX_PUTS);
+        }
+        DeduplicationSession session = currentSession(sessions, call.shardId, 1);
+        boolean overflows = call.isUrgent && !session.hasWindowCapacity();
+        return overflows ? currentSession(overflowSessions, call.shardId, 1) : session;
     }
 
-    private DeduplicationSession currentSession(Map<Integer, DeduplicationSession> byShard, int shardId) {
-        DeduplicationSession session = byShard.get(shardId);
+    private DeduplicationSession currentSession(Map<Integer, DeduplicationSession> byId, int id, int maxIdsPerWrite) {
+        DeduplicationSession session = byId.get(id);
         if (session == null || session.isRetired()) {
             session = new DeduplicationSession(
-                    transport.epochMs(), transport.random().nextLong());
-            byShard.put(shardId, session);
+                    transport.epochMs(), transport.random().nextLong(), maxIdsPerWrite);
+            byId.put(id, session);
         }
         return session;
     }
 
     /**
      * Releases a finished write's sequence number. If the outcome is unknown to the caller, the session is retired
-     * instead, because the write may still be retried with its request id.
+     * instead, because the write may still be retried with its request id. A rejected batch retires it too, because the
+     * reason may be that one of the shards has evicted it.
      */
     void releaseSequenceNumber(Call call, @Nullable KvException failure) {
-        if (failure != null && failure.outcome() == KvException.Outcome.UNKNOWN
+        if (failure != null && (failure.outcome() == KvException.Outcome.UNKNOWN || call.requestIdCount > 1)
                 || call.future.requestId.pinnedTag() != null) {
             call.session.retire();
         } else {
-            call.session.markCompleted(call.tag.seq());
+            call.session.markCompleted(call.tag.seq(), call.requestIdCount);
         }
     }
 
@@ -55,11 +64,15 @@ final class SessionManager {
             return false;
         }
         old.retire();
-        Map<Integer, DeduplicationSession> byShard =
-                old.equals(overflowSessions.get(call.shardId)) ? overflowSessions : sessions;
-        byShard.put(
-                call.shardId,
-                old.createReplacement(transport.epochMs(), rememberedFromMs, call.backoffs, transport.random()));
+        DeduplicationSession replacement =
+                old.createReplacement(transport.epochMs(), rememberedFromMs, call.backoffs, transport.random());
+        if (call.requestIdCount > 1) {
+            groupSessions.put(call.groupId, replacement);
+        } else if (old.equals(overflowSessions.get(call.shardId))) {
+            overflowSessions.put(call.shardId, replacement);
+        } else {
+            sessions.put(call.shardId, replacement);
+        }
         return true;
     }
 }

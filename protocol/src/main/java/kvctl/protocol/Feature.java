@@ -8,6 +8,8 @@ package kvctl.protocol;
 public enum Feature {
     /** Reading several keys of one shard atomically. */
     MULTI_KEY_READS(16),
+    /** Several puts in one request: {@link Request.PutMany}. */
+    MULTI_KEY_PUTS(16),
     /** The condition that a key has not existed since a version of its shard. */
     ABSENT_SINCE_CONDITIONS(16),
     /** Keys that expire at a Unix time, and log entries that carry the leader's wall clock. */

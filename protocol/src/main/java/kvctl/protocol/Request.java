@@ -1,5 +1,6 @@
 package kvctl.protocol;
 
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -175,6 +176,61 @@ public sealed interface Request {
         @Override
         public Op op() {
             return Op.PUT;
+        }
+    }
+
+    /**
+     * Performs several puts in the given order and in one log entry, so that either all take effect or none does. Each
+     * put has its own request id, version and watch event. The response is {@link Response.WrittenMany}. The leader
+     * rejects the request with CONFLICT if it cannot be certain that the puts succeed together, for example because
+     * their shards are in different groups.
+     *
+     * @param tag the request id of the first put; the others have the following sequence numbers
+     * @param keys 1 to {@value #MAX_PUTS} keys, which may repeat
+     * @param values one value for each key
+     */
+    @Internal
+    record PutMany(WriteId tag, List<byte[]> keys, List<byte[]> values) implements Request {
+        public static final int MAX_PUTS = 128;
+
+        /** An upper bound on the bytes that a put takes in a log entry, besides its key and value. */
+        private static final int PUT_OVERHEAD_BYTES = 64;
+
+        public PutMany {
+            keys = List.copyOf(keys);
+            values = List.copyOf(values);
+            if (keys.isEmpty() || keys.size() > MAX_PUTS || keys.size() != values.size()) {
+                throw new IllegalArgumentException("expected 1 to " + MAX_PUTS + " keys with one value each");
+            }
+        }
+
+        /** Returns the puts, each with its request id. */
+        public List<Put> puts() {
+            List<Put> puts = new ArrayList<>(keys.size());
+            for (int i = 0; i < keys.size(); i++) {
+                WriteId id = new WriteId(tag.sessionMs(), tag.sessionRandom(), tag.seq() + i, tag.answeredBelow());
+                puts.add(new Put(id, keys.get(i), values.get(i)));
+            }
+            return puts;
+        }
+
+        @Override
+        public byte[] key() {
+            return keys.get(0);
+        }
+
+        @Override
+        public int payloadBytes() {
+            int bytes = 0;
+            for (int i = 0; i < keys.size(); i++) {
+                bytes += PUT_OVERHEAD_BYTES + keys.get(i).length + values.get(i).length;
+            }
+            return bytes;
+        }
+
+        @Override
+        public int leastVersion() {
+            return Feature.MULTI_KEY_PUTS.version();
         }
     }
 

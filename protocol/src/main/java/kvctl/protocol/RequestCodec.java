@@ -1,5 +1,7 @@
 package kvctl.protocol;
 
+import java.util.List;
+
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +29,7 @@ final class RequestCodec {
     private static final int POLL_STREAM = 24;
     private static final int INTERRUPT_POLL = 25;
     private static final int GET_MANY = 26;
+    private static final int PUT_MANY = 27;
     private static final int GET_VERSION = 31;
     private static final int READ_SNAPSHOT = 32;
     private static final int RESTORE = 33;
@@ -85,6 +88,7 @@ final class RequestCodec {
             case Request.AckBy(var write, var ack) -> writeMutation(out.start(WRITE_WITH_ACK, ack.ordinal()), write);
             case Request.Transact(var tag, var txn) -> txn.write(writeRequestId(out.start(TRANSACT), tag));
             case Request.GetMany get -> writeGetMany(out, get);
+            case Request.PutMany puts -> writePutMany(out, puts);
             case Request.Scan scan -> writeScan(out, scan);
             case Request.MergedScan scan -> writeMergedScan(out, scan);
             case Request.Watch watch -> WatchCodec.write(out.start(WATCH), watch);
@@ -132,6 +136,24 @@ final class RequestCodec {
     private static void writeGetMany(BytesWriter out, Request.GetMany get) {
         out.start(GET_MANY).writeList(get.keys(), BytesWriter::bytes);
         out.bool(get.includesValues());
+    }
+
+    private static void writePutMany(BytesWriter out, Request.PutMany puts) {
+        writeRequestId(out.start(PUT_MANY), puts.tag()).writeList(puts.keys(), BytesWriter::bytes);
+        puts.values().forEach(out::bytes);
+    }
+
+    private static Request readPutMany(BytesReader in) throws ProtocolException {
+        Request.WriteId tag = readRequestId(in);
+        List<byte[]> keys = in.readList(1, Request.PutMany.MAX_PUTS, BytesReader::bytes);
+        if (keys.isEmpty()) {
+            throw new ProtocolException("a request for several puts has no keys");
+        }
+        byte[][] values = new byte[keys.size()][];
+        for (int i = 0; i < values.length; i++) {
+            values[i] = in.bytes();
+        }
+        return new Request.PutMany(tag, keys, List.of(values));
     }
 
     private static void writeReadWithConsistency(BytesWriter out, Request.ReadAs readAs) {
@@ -249,6 +271,7 @@ final class RequestCodec {
             case POLL_STREAM -> WatchCodec.readPoll(in);
             case INTERRUPT_POLL -> WatchCodec.readInterrupt(in);
             case MERGED_SCAN -> readMergedScan(in);
+            case PUT_MANY -> readPutMany(in);
             case GET_MANY ->
                 new Request.GetMany(in.readList(1, Request.GetMany.MAX_KEYS, BytesReader::bytes), in.bool());
             case RESTORE, RESTORE_WITH_TTLS ->

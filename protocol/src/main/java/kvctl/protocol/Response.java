@@ -108,6 +108,14 @@ public sealed interface Response {
     record Written(long version, int valueBytes, int groupId, long index) implements Response {}
 
     /**
+     * The response to a {@link Request.PutMany} that took effect.
+     *
+     * @param versions the version that each put gave its key
+     */
+    @Internal
+    record WrittenMany(List<Long> versions, int groupId, long index) implements Response {}
+
+    /**
      * The response to a compare-and-set or delete that did not take effect. {@code version} is the key's current
      * version, or 0 if the key does not exist.
      */

@@ -39,6 +39,7 @@ final class ResponseCodec {
     private static final int MERGED_PAGE = 23;
     private static final int STREAM_UPDATE = 24;
     private static final int DUPLICATE = 25;
+    private static final int WRITTEN_MANY = 27;
     private static final int VERSION = 31;
     private static final int SNAPSHOT_PAGE = 32;
     private static final int SNAPSHOT_PAGE_WITH_TTLS = 33;
@@ -77,6 +78,7 @@ final class ResponseCodec {
                 out.start(COMMITTED, version, sum, groupId, index);
             case Response.Unmet(int condition, long version, long shardVersion, int groupId, long index) ->
                 out.start(CONDITION_FAILED, condition, version, shardVersion, groupId, index);
+            case Response.WrittenMany written -> writeWrittenMany(out, written);
             case Response.Duplicate(var first) -> write(out.start(DUPLICATE), first);
             case Response.WeakRead read -> writeWeakReadResponse(out, read);
             case Response.Refused refused -> writeErrorResponse(out, refused);
@@ -119,6 +121,17 @@ final class ResponseCodec {
         if (value.ttlMs() != 0) {
             out.varint(value.ttlMs());
         }
+    }
+
+    private static void writeWrittenMany(BytesWriter out, Response.WrittenMany written) {
+        out.start(WRITTEN_MANY).writeList(written.versions(), BytesWriter::varint);
+        out.varint(written.groupId());
+        out.varint(written.index());
+    }
+
+    private static Response readWrittenMany(BytesReader in) throws ProtocolException {
+        return new Response.WrittenMany(
+                in.readList(1, Request.PutMany.MAX_PUTS, BytesReader::varint), in.varintAsInt(), in.varint());
     }
 
     private static void writeSnapshotPage(BytesWriter out, Response.ViewPage snapshot) {
@@ -173,6 +186,7 @@ final class ResponseCodec {
             case UNCHANGED -> new Response.Unchanged(in.varint(), in.varint(), in.varintAsInt(), in.varint());
             case VALUE_WITH_TTL ->
                 new Response.Value(in.bytes(), in.varint(), in.varintAsInt(), in.varint(), readTtl(in, 1));
+            case WRITTEN_MANY -> readWrittenMany(in);
             case COMMITTED -> new Response.Committed(in.varint(), in.varint(), in.varintAsInt(), in.varint());
             case CONDITION_FAILED ->
                 new Response.Unmet(in.varintAsInt(), in.varint(), in.varint(), in.varintAsInt(), in.varint());
@@ -192,8 +206,7 @@ final class ResponseCodec {
             case VERSION -> new Response.VersionReply(in.string());
             case DIAGNOSTICS -> new Response.DiagnosticsReply(DiagnosticsCodec.read(in));
             case ENTRY_SUMMARIES -> new Response.EntryTextsReply(in.readList(4, DiagnosticsCodec::readLogEntrySummary));
-            case ENTRY_SUMMARIES_WITH_KEYS ->
-                new Response.EntryTextsReply(in.readList(5, DiagnosticsCodec::readLogEntrySummaryWithKeys));
+            case ENTRY_SUMMARIES_WITH_KEYS -> readEntrySummariesWithKeys(in);
             case TRACE -> new Response.TraceReply(DiagnosticsCodec.readRequestTrace(in));
             case OK -> new Response.Ok();
             case RECONFIGURED ->
@@ -230,6 +243,14 @@ final class ResponseCodec {
         } else {
             out.start(ENTRY_SUMMARIES_WITH_KEYS).writeList(entries, DiagnosticsCodec::writeLogEntrySummaryWithKeys);
         }
+    }
+
+    private static Response readEntrySummariesWithKeys(BytesReader in) throws ProtocolException {
+        List<EntryText> entries = in.readList(5, DiagnosticsCodec::readLogEntrySummaryWithKeys);
+        if (entries.isEmpty()) {
+            throw new ProtocolException("an empty list of entries is marked as having keys");
+        }
+        return new Response.EntryTextsReply(entries);
     }
 
     private static Response.WeakRead readWeakReadResponse(BytesReader in) throws ProtocolException {

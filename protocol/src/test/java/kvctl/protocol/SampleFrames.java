@@ -81,6 +81,8 @@ final class SampleFrames {
                 new Request.ReadSessions(0, randomLong(), new SavedSessions.Id(randomLong(), random.nextLong())),
                 new Request.RestoreSessions(random.nextInt(Limits.MAX_SHARDS), savedSessions()),
                 new Request.Transact(requestId(), txn()),
+                new Request.PutMany(
+                        requestId(), List.of(randomBytes(), randomBytes()), List.of(randomBytes(), randomBytes())),
                 new Request.Watch(
                         random.nextInt(Limits.MAX_SHARDS),
                         KeyEvent.Scope.PREFIX,
@@ -203,6 +205,7 @@ final class SampleFrames {
                         1),
                 new Response.ViewPage(randomLong(), new Response.Page(List.of(rowWithTtl()), false, 0, randomInt(), 0)),
                 sessionPage(),
+                new Response.WrittenMany(List.of(randomLong(), randomLong()), randomInt(), randomLong()),
                 new Response.Committed(randomLong(), random.nextLong(), randomInt(), randomLong()),
                 new Response.Unmet(randomInt(), randomLong(), randomLong(), randomInt(), randomLong()),
                 new Response.Events(keyEvents(), randomLong(), randomInt(), randomLong())));

@@ -165,6 +165,7 @@ public final class AccessPolicy {
         return request instanceof Request.Write
                 || request instanceof Request.AckBy
                 || request instanceof Request.Transact
+                || request instanceof Request.PutMany
                 || request instanceof Request.CasValue
                 || request instanceof Request.Send
                 || request instanceof Request.Reconfigure reconfigure && reconfigure.planOnly();

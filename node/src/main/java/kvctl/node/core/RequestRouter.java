@@ -88,6 +88,7 @@ final class RequestRouter {
         Request request = pending.request();
         boolean isWrite = request instanceof Request.Write
                 || request instanceof Request.Transact
+                || request instanceof Request.PutMany
                 || request instanceof Request.Restore
                 || request instanceof Request.RestoreSessions;
         if (!isWrite && !(request instanceof Request.Get)) {
@@ -101,7 +102,7 @@ final class RequestRouter {
         String name = groups.replicaManager().localNode().name();
         switch (pending.request()) {
             case Request.Get get -> reads.handleGet(pending, get);
-            case Request.Write _, Request.Transact _, Request.Restore _, Request.RestoreSessions _ ->
+            case Request.Write _, Request.PutMany _, Request.Transact _, Request.Restore _, Request.RestoreSessions _ ->
                 writes.submit(pending);
             case Request.GetMany get -> reads.handleGetMany(pending, get);
             case Request.Watch watch -> watchHandler.handleShardPoll(pending, watch);

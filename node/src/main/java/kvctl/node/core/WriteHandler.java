@@ -30,6 +30,7 @@ import kvctl.protocol.Txn;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.Entry;
 import kvctl.raft.MultiRaft;
+import kvctl.raft.UnappliedProposals;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -101,8 +102,10 @@ final class WriteHandler implements RequestCallback.Handler {
         if (machine == null || !leaders.isLeader(groupId)) {
             handleAdmittedWrite(pending, 0);
         } else {
-            admission.submit(
-                    pending, machine.writes().estimateReadBytes(shardId, request), new Writers(groupId, shardId));
+            long readBytes = request instanceof Request.PutMany puts
+                    ? new OrderedPuts(puts, groups.shardCount()).estimateReadBytes(machine)
+                    : machine.writes().estimateReadBytes(shardId, request);
+            admission.submit(pending, readBytes, new Writers(groupId, shardId));
         }
     }
 
@@ -124,6 +127,7 @@ final class WriteHandler implements RequestCallback.Handler {
         }
         switch (pending.request()) {
             case Request.Write write -> handleWrite(pending, write, readBytes);
+            case Request.PutMany puts -> handlePutMany(pending, new OrderedPuts(puts, groups.shardCount()), readBytes);
             case Request.Transact transact -> handleTransaction(pending, transact);
             case Request.RestoreSessions restore -> handleRestoreSessions(pending, restore);
             default -> handleRestore(pending, (Request.Restore) pending.request());
@@ -173,6 +177,43 @@ final class WriteHandler implements RequestCallback.Handler {
             batcher.proposeQueued();
             raft.propose(groupId, command, newRequestCallback(pending, groupId));
         }
+    }
+
+    private void handlePutMany(PendingRequest pending, OrderedPuts puts, long readBytes) {
+        String problem = puts.findProblem();
+        if (problem != null) {
+            pending.respond(new Refused(Code.BAD_REQUEST, problem, 0));
+            return;
+        }
+        int shardId = shardIdOfWrite(pending.request());
+        int groupId = groups.groupIdForShard(shardId);
+        Refused rejection = checkWritable(groupId, shardId, false);
+        if (rejection == null) {
+            rejection = checkEstablishedLeader(groupId);
+        }
+        if (rejection != null) {
+            pending.respond(rejection);
+        } else if (readBytes <= Limits.MAX_TXN_ACCESSED_BYTES && canShareEntry(groupId, puts)) {
+            propose(pending, groupId, puts::encode);
+        } else {
+            pending.respond(new Refused(Code.CONFLICT, "These puts can't share a log entry at the moment.", 0));
+        }
+    }
+
+    /**
+     * Returns whether the puts of one entry would all succeed or all be rejected. If one were rejected alone, its retry
+     * would take effect after the puts that follow it (HAZARDS E13). The puts of a single shard always have the same
+     * outcome, because they have the same session.
+     */
+    private boolean canShareEntry(int groupId, OrderedPuts puts) {
+        KvStateMachine machine = groups.stateMachine(groupId);
+        UnappliedProposals backlog = raft.unappliedProposals(groupId);
+        int pendingEvictions = evictions.pendingEvictions(groupId);
+        return puts.allMatch((put, shardId) -> machine.isShardFormatUpgraded(shardId))
+                && (puts.isInOneShard()
+                        || puts.allMatch((put, shardId) -> pendingSessionRestores == 0
+                                && !versionFloor.isVersionRaisePending(groupId, shardId)
+                                && machine.writes().isWriteCertainToSucceed(put, shardId, backlog, pendingEvictions)));
     }
 
     /** Wraps the first write to a shard, because every shard starts in the old format so that old logs replay alike. */
@@ -346,20 +387,27 @@ final class WriteHandler implements RequestCallback.Handler {
      * T2).
      */
     private void proposeWithTimestamp(PendingRequest pending, int groupId, int shardId, LongFunction<byte[]> command) {
-        if (raft.isLeaderWithNoopApplied(groupId)) {
+        Refused rejection = checkEstablishedLeader(groupId);
+        if (rejection == null) {
             propose(
                     pending,
                     groupId,
                     () -> command.apply(
                             groups.stateMachine(groupId).shardClocks().issueTimestamp(shardId)));
-        } else if (raft.leaderId(groupId) == self.id()) {
-            pending.respond(new Refused(
-                    Code.BUSY,
-                    "%s has only just been elected in %s.".formatted(self.name(), leaders.groupName(groupId)),
-                    0));
         } else {
-            pending.respond(leaders.notLeaderRejection(groupId));
+            pending.respond(rejection);
         }
+    }
+
+    /** Returns a rejection unless this node leads the group and has applied all entries of earlier leaders. */
+    private @Nullable Refused checkEstablishedLeader(int groupId) {
+        if (raft.isLeaderWithNoopApplied(groupId)) {
+            return null;
+        } else if (raft.leaderId(groupId) != self.id()) {
+            return leaders.notLeaderRejection(groupId);
+        }
+        String message = "%s has only just been elected in %s.".formatted(self.name(), leaders.groupName(groupId));
+        return new Refused(Code.BUSY, message, 0);
     }
 
     /**
@@ -387,7 +435,8 @@ final class WriteHandler implements RequestCallback.Handler {
     @Override
     public void onSuccess(RequestCallback callback, long index, @Nullable Object reply) {
         onProposalFinished(callback);
-        if (reply instanceof Response response) {
+        Object result = reply instanceof List<?> batch ? OrderedPuts.combineResponses(batch) : reply;
+        if (result instanceof Response response) {
             boolean isMarked =
                     callback.pending().sink().reportsDuplicates() && isDuplicate(callback.groupId(), index, response);
             callback.pending().respond(isMarked ? new Response.Duplicate(response) : response);

@@ -243,6 +243,7 @@ public final class FaultRegistry {
     private static boolean readsOrWritesKeys(Request request) {
         return request instanceof Request.Write
                 || request instanceof Request.Transact
+                || request instanceof Request.PutMany
                 || request instanceof Request.Get
                 || request instanceof Request.GetMany
                 || request instanceof Request.Scan

@@ -274,6 +274,9 @@ public final class Inbox {
 
     /** Returns the number of requests that a request counts as. Admitting a transaction may look up each of its keys. */
     private static int countKeys(PendingRequest pending) {
+        if (pending.request() instanceof Request.PutMany puts) {
+            return puts.keys().size();
+        }
         return pending.request() instanceof Request.Transact transact
                 ? Math.max(
                         1,

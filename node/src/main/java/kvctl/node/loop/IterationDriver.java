@@ -252,7 +252,9 @@ public final class IterationDriver {
             }
         }
         for (PendingRequest pending : requests) {
-            if (pending.request() instanceof Request.Write || pending.request() instanceof Request.Transact) {
+            if (pending.request() instanceof Request.Write
+                    || pending.request() instanceof Request.PutMany
+                    || pending.request() instanceof Request.Transact) {
                 return true;
             }
         }

@@ -119,7 +119,7 @@ public final class NodeMetrics {
         int outcome = response instanceof Response.Refused refused
                 ? 1 + refused.code().ordinal()
                 : 0;
-        boolean isTxn = request instanceof Request.Transact;
+        boolean isTxn = request instanceof Request.Transact || request instanceof Request.PutMany;
         boolean isWatch = request instanceof Request.Watch
                 || request instanceof Request.PollStream
                 || request instanceof Request.InterruptPoll;

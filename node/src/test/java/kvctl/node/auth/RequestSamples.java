@@ -47,6 +47,7 @@ public final class RequestSamples {
             new Request.Cas(TAG, KEY, 1, VALUE),
             new Request.AckBy(new Request.Put(TAG, KEY, VALUE), Ack.LEADER),
             new Request.Explain(1, new Request.Put(TAG, KEY, VALUE)),
+            new Request.PutMany(TAG, List.of(KEY), List.of(VALUE)),
             new Request.Transact(TAG, Txn.of(Txn.Write.put(KEY, VALUE))),
             new Request.CasValue(TAG, KEY, VALUE, VALUE),
             new Request.Send(new byte[] {'{', '}'}),
