@@ -21,8 +21,8 @@ import kvctl.node.topology.Topology;
  * connections also read and write a few shared keys.
  */
 final class PipelineWorkload implements AutoCloseable {
-    /** The hash tags of a connection's keys. Initially, group g1 owns {3} and g2 owns {0}. */
-    static final List<String> HASH_TAGS = List.of("{0}", "{0}", "{3}", "{3}");
+    /** The hash tags of a connection's keys. Initially, group g1 owns {2} and {3}, and g2 owns {0} and {1}. */
+    static final List<String> HASH_TAGS = List.of("{0}", "{0}", "{1}", "{2}", "{3}");
 
     private static final String SHARED_KEY_NAME = "shared";
 

@@ -28,6 +28,7 @@ import kvctl.node.net.ConnectionAccount;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 import kvctl.node.resp.command.RespWriter;
+import kvctl.protocol.Request;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class CommandPipeline extends ChannelInboundHandlerAdapter {
     private static final int INITIAL_BATCH_LIMIT = 4;
-    private static final int MAX_BATCH_LIMIT = 128;
+    private static final int MAX_BATCH_LIMIT = Request.PutMany.MAX_PUTS;
 
     private static final Reply DEADLINE_EXCEEDED_ERROR =
             Reply.error("TRYAGAIN earlier commands took too long: nothing was changed");

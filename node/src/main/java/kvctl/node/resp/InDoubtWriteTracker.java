@@ -29,9 +29,13 @@ final class InDoubtWriteTracker {
     <T> CompletableFuture<T> trackIfOutcomeUnknown(byte[] key, CompletableFuture<T> write) {
         return write.whenComplete((result, thrown) -> {
             if (thrown != null) {
-                KvClient.failure(thrown).requestId().ifPresent(id -> writes.add(new UnresolvedWrite(key, id)));
+                KvClient.failure(thrown).requestId().ifPresent(id -> track(key, id));
             }
         });
+    }
+
+    void track(byte[] key, RequestId id) {
+        writes.add(new UnresolvedWrite(key, id));
     }
 
     boolean isEmpty() {

@@ -1,6 +1,5 @@
 package kvctl.node.resp;
 
-import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -13,7 +12,6 @@ import kvctl.node.resp.command.OptimisticTxnRunner;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 import kvctl.protocol.Ack;
-import kvctl.protocol.Txn;
 
 /**
  * Translates one Redis key command into requests of the node's embedded client. Most writes run as an optimistic
@@ -77,21 +75,10 @@ final class KeyCommandExecutor {
                 .run();
     }
 
-    /**
-     * Runs plain {@code SET}s of different keys in one shard as one transaction. If the old values are too large
-     * for one transaction, it returns no replies, and the caller runs the
-     * commands one at a time.
-     */
+    /** Runs plain {@code SET}s as a {@link SetBatch}. */
     CompletableFuture<List<Reply>> runSetBatch(List<Command> sets) {
-        Txn txn = Txn.of(sets.stream()
-                .map(set -> Txn.Write.put(set.args()[1], set.args()[2]))
-                .toArray(Txn.Write[]::new));
-        return trackIfOutcomeUnknown(txn.firstKey(), client.txnAsync(txn, null))
-                .thenApply(committed -> Collections.nCopies(sets.size(), Reply.OK))
-                .exceptionallyCompose(thrown -> switch (KvClient.failure(thrown).code()) {
-                    case BAD_REQUEST -> CompletableFuture.completedFuture(List.of());
-                    default -> CompletableFuture.failedFuture(thrown);
-                });
+        int shardCount = gateway.cluster().shardMap().shardGroups().length;
+        return new SetBatch(client, session.unknownWrites, sets, shardCount).run();
     }
 
     /** Reads the versions of the keys that a transaction watches, in batches that each get a fresh time limit. */

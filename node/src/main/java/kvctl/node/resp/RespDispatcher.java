@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.netty.channel.ChannelPipeline;
 import java.util.Arrays;
-import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Locale;
@@ -13,11 +12,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import kvctl.node.gateway.Gateway;
-import kvctl.node.resp.command.Key;
 import kvctl.node.resp.command.KeyLockQueue;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Ack;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
@@ -121,8 +120,7 @@ public final class RespDispatcher {
 
     /**
      * Returns how many of the next commands can run as one batch, which is at least 1. A batch consists either of
-     * single-key reads or of plain {@code SET}s in one shard. The keys of the {@code SET}s must differ, because a
-     * transaction shows watchers only the last value of a key.
+     * single-key reads or of plain {@code SET}s in one group.
      *
      * @param next the upcoming single-key reads and plain {@code SET}s
      */
@@ -135,12 +133,11 @@ public final class RespDispatcher {
                 || pubSub.interceptCommandIfSubscribed(session, first.type(), first.args()) != null) {
             return 1;
         }
-        Set<Key> written = new HashSet<>(Set.of(first.key()));
         int size = 1;
         while (next.hasNext()) {
             Command command = next.next();
             boolean fits = first.isPlainSet()
-                    ? command.isPlainSet() && shardOf(command) == shardOf(first) && written.add(command.key())
+                    ? command.isPlainSet() && canShareLogEntry(shardOf(first), shardOf(command))
                     : command.isSingleKeyRead();
             if (!fits || !isServedLocally(command)) {
                 break;
@@ -148,6 +145,19 @@ public final class RespDispatcher {
             size++;
         }
         return size;
+    }
+
+    /**
+     * Returns true for the same shard, and for two shards that are in one group and are not migrating. A batch waits for
+     * a quorum, so it is not extended to other shards where a single write would not wait.
+     */
+    private boolean canShareLogEntry(int firstShardId, int shardId) {
+        ShardMap map = gateway.cluster().shardMap();
+        return shardId == firstShardId
+                || gateway.cluster().topology().service().ack() != Ack.LEADER
+                        && map.shardGroups()[shardId] == map.shardGroups()[firstShardId]
+                        && map.movingTo()[shardId] == ShardMap.NO_GROUP
+                        && map.movingTo()[firstShardId] == ShardMap.NO_GROUP;
     }
 
     /** Returns true if the command's key is valid and is certain not to need a {@code MOVED} redirect. */
