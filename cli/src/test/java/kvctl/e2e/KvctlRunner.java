@@ -58,10 +58,10 @@ public final class KvctlRunner {
     private static final int PORTS_PER_FORK = 22_000 / MAX_FORKS;
 
     /**
-     * JVM option that delays JIT compilation. Without it, a node in a short test spends a third of its CPU time
-     * compiling code that it rarely runs again.
+     * JVM option that disables the C2 compiler and its profiling, because a node in a test exits before they pay off.
+     * The C1 compiler must not be delayed: an idle node's heartbeats cost several times as much in the interpreter.
      */
-    public static final String FAST_STARTUP_ARG = "--jvm-arg=-XX:CompileThresholdScaling=10";
+    public static final String FAST_STARTUP_ARG = "--jvm-arg=-XX:TieredStopAtLevel=1";
 
     /** Numbers the output files of commands. All runners use one counter, because several can have the same home. */
     private static final AtomicInteger RUN_COUNT = new AtomicInteger();
