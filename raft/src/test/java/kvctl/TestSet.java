@@ -1,6 +1,8 @@
 package kvctl;
 
+import java.util.List;
 import java.util.Locale;
+import java.util.stream.IntStream;
 
 /**
  * The sets of tests, of which {@code -Dkvctl.tests} selects one. Each set includes the smaller ones. JUnit tags with
@@ -19,4 +21,12 @@ public enum TestSet {
 
     /** The default number of seeds for each scripted scenario on a simulated cluster. */
     public static final int SCENARIO_SEEDS = IS_SOAK ? 3 : 1;
+
+    /** Returns all cases in the soak set, and otherwise a fixed sample: the first of every {@code step} cases. */
+    public static <T> List<T> sample(List<T> cases, int step) {
+        return IntStream.range(0, cases.size())
+                .filter(index -> IS_SOAK || index % step == 0)
+                .mapToObj(cases::get)
+                .toList();
+    }
 }

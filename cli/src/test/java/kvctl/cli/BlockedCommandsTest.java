@@ -5,9 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.stream.Stream;
+import kvctl.TestSet;
 import kvctl.ops.syntax.CommandInfo;
 import kvctl.ops.syntax.CommandTable;
 import kvctl.protocol.ShardMap;
@@ -34,9 +37,15 @@ class BlockedCommandsTest {
     @TempDir
     private Path home;
 
+    /** Outside the soak set, each line runs in one situation, and the lines take the situations in turn. */
     static Stream<Arguments> cases() {
-        return BlockedCommands.SITUATIONS.stream()
-                .flatMap(situation -> BlockedCommands.SIMULATED.stream().map(line -> Arguments.of(situation, line)));
+        List<Arguments> cases = new ArrayList<>();
+        List<String> situations = new ArrayList<>(BlockedCommands.SITUATIONS);
+        for (String line : BlockedCommands.SIMULATED) {
+            TestSet.sample(situations, situations.size()).forEach(each -> cases.add(Arguments.of(each, line)));
+            Collections.rotate(situations, 1);
+        }
+        return cases.stream();
     }
 
     static Stream<Arguments> casesThatWait() {

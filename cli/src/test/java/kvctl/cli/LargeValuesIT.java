@@ -102,6 +102,7 @@ class LargeValuesIT extends FakeNodeTestBase {
             x        | xxxxxxxx |  500000 | xxx...xxx
             delete k | ' k k k' | 4000000 | a command can have at most 250000 arguments
             """)
+    @Tag("soak")
     void overlongCommandsAreUsageErrors(String start, String repeated, int count, String error) throws Exception {
         ProcessResult result = runScript(writeScript(start, repeated.translateEscapes(), count, "\n"));
         assertThat(result.errors).contains(error).hasSizeLessThan(1000);

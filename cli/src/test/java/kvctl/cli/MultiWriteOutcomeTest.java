@@ -13,6 +13,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import kvctl.TestSet;
 import kvctl.cli.SimulatedShell.CommandResult;
 import kvctl.ops.syntax.CommandTable;
 import kvctl.ops.syntax.InterruptPolicy;
@@ -28,7 +29,7 @@ import org.junit.jupiter.params.provider.FieldSource;
  */
 @Tag("ci")
 final class MultiWriteOutcomeTest {
-    private static final int SEEDS = Integer.getInteger("kvctl.seeds", 20);
+    private static final int SEEDS = Integer.getInteger("kvctl.seeds", TestSet.IS_SOAK ? 20 : 6);
     private static final int KEYS = 8;
     private static final long MAX_COMMAND_MS = 70_000;
     private static final int MAX_CRASH_DELAY_MS = 150;

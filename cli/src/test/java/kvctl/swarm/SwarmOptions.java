@@ -24,7 +24,7 @@ record SwarmOptions(
     static SwarmOptions fromSystemProperties() {
         String executable = System.getProperty(EXECUTABLE);
         return new SwarmOptions(
-                parseSeeds(System.getProperty(SEEDS, TestSet.IS_SOAK ? "1..8" : "1..2")),
+                parseSeeds(System.getProperty(SEEDS, TestSet.IS_SOAK ? "1..8" : "1")),
                 executable == null
                         ? BuildArtifacts.COMMAND
                         : Path.of(executable).toAbsolutePath(),

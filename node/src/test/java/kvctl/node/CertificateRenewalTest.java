@@ -129,6 +129,7 @@ final class CertificateRenewalTest {
     }
 
     @Test
+    @Tag("soak")
     void pairThatIsNotValidYetIsLoadedOnceItIs(@TempDir Path certs) throws IOException {
         Topology.Node node = Topology.parse("test", "nodes: 2").node(1);
         NodeCertificate certificate = new NodeCertificate(copy(original, certs), node, true);

@@ -242,7 +242,7 @@ class DamagedFilesTest {
         return e.getMessage().contains(file) && e.getMessage().matches(".*'kvctl (cluster repair|node replace) n3'.*");
     }
 
-    @Tag("ci")
+    @Tag("soak")
     @Test
     void D5_D11_suggestedRepairRestoresCorruptNodeInLiveCluster() throws Exception {
         Path env = data.resolve("env");

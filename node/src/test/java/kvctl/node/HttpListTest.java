@@ -205,6 +205,7 @@ final class HttpListTest {
     }
 
     @Test
+    @Tag("soak")
     void A1_largeValuesStayWithinTheBudgetWhileClientsStall(@TempDir Path otherDirectory) throws Exception {
         Map<byte[], byte[]> expected = new TreeMap<>(Arrays::compareUnsigned);
         for (int i = 0; i < 12; i++) {

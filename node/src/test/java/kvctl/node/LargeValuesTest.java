@@ -119,6 +119,7 @@ class LargeValuesTest {
     }
 
     @Test
+    @Tag("soak")
     void A2_stalledWatchersAreDisconnectedWithoutBlockingOtherClients() throws IOException {
         for (int i = 0; i < 24; i++) {
             openWatch("shared");

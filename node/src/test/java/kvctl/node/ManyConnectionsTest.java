@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * after a full garbage collection than it is charged for.
  */
 @Timeout(600)
-@Tag("ci")
+@Tag("soak")
 class ManyConnectionsTest {
     private static final int CONNECTIONS = 10_000;
     private static final String HEADERS = " HTTP/1.1\r\nHost: localhost\r\nUser-Agent: test\r\nAccept: */*\r\n\r\n";
@@ -107,7 +107,6 @@ class ManyConnectionsTest {
 
     @ParameterizedTest
     @CsvSource({"false, false, HTTP", "false, true, RESP", "true, true, NATIVE"})
-    @Tag("soak")
     void A1_tlsConnectionsHoldNoMoreThanTheyAreChargedFor(boolean hasCertificate, boolean resumes, ClientKind kind)
             throws Exception {
         Path certs = directory.resolve("certs");

@@ -227,6 +227,7 @@ final class CheckpointIT {
     }
 
     @Test
+    @Tag("soak")
     void killedRestoreIsCompletedByNextRestore() throws Exception {
         kvctl = SharedCluster.acquire();
         dir = kvctl.clusterDir("demo");
@@ -253,6 +254,7 @@ final class CheckpointIT {
     }
 
     @Test
+    @Tag("soak")
     void slowCopyIsAnnounced() throws Exception {
         startCluster("n1: ", "g1: [n1]");
         assertCopyIsAnnounced("checkpoint", "save", "scene");

@@ -71,6 +71,7 @@ final class CorruptionRecoveryIT {
     }
 
     @Test
+    @Tag("soak")
     void D19_recoversFromCorruptClusterFilesAndLossOfMostDisks() throws Exception {
         kvctl = new KvctlRunner(home);
         kvctl.startCluster();

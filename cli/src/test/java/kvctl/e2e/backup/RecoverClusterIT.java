@@ -36,6 +36,7 @@ import kvctl.storage.common.StorageIdentity;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -122,6 +123,7 @@ final class RecoverClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void messagesLeadToTheRightRemedyAndOldDisksStayOut() throws Exception {
         startCluster("nodes: 3, groups: 1");
         run("put city Delhi");
@@ -156,6 +158,7 @@ final class RecoverClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void clusterWithOtherMembersIsRecoveredFromTheBackupThatIsNewerThanItsSurvivor() throws Exception {
         startCluster("nodes: 2, groups: { g1: [n1, n2] }");
         for (String command :
@@ -215,6 +218,7 @@ final class RecoverClusterIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"placement: balanced", "placement: ring, storage: memory"})
+    @Tag("soak")
     void weightsMovesAndRequestIdsAreKept(String settings) throws Exception {
         startCluster("nodes: 1, groups: 1, " + settings);
         run("join g2 n1 --weight 3 --wait");
@@ -257,6 +261,7 @@ final class RecoverClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void takenPortOfAStoppedNodeIsFoundBeforeAnyNodeIsStopped() throws Exception {
         startCluster("nodes: 2, controller: [n1], groups: { g1: [n1], g2: [n2] }");
         run("kill n2");
@@ -273,6 +278,7 @@ final class RecoverClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void mountPointIsRefusedBeforeAnythingIsChanged() throws Exception {
         String unshare = "unshare --map-root-user --mount ";
         assumeThat(runShell(unshare + "mount --bind . .")).endsWith("exit 0");
@@ -290,6 +296,7 @@ final class RecoverClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void stepsForADeployedClusterLeaveOutLostMachinesAndKeepThePlacement() throws Exception {
         startCluster("nodes: 2, controller: [n1], groups: { g1: [n1, n2] }");
         run("join g2 n1 --weight 3 --wait");
@@ -379,6 +386,7 @@ final class RecoverClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void backupOfAnEarlierNamesakeDoesNotReplaceSurvivingShards() throws Exception {
         startCluster("nodes: 1");
         run("put city Agra");
@@ -407,6 +415,7 @@ final class RecoverClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void interruptedRecoveryOfMemoryIsFinishedUnlessTheClusterHasLostDataAgain() throws Exception {
         startCluster("nodes: 3, groups: 1, storage: memory");
         run("put city Delhi");

@@ -13,6 +13,7 @@ import kvctl.e2e.KvctlRunner;
 import kvctl.e2e.SharedCluster;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
@@ -57,6 +58,7 @@ final class BenchIT {
     }
 
     @Test
+    @Tag("soak")
     void sigtermStopsBenchmarkWhileQuorumIsLost() throws Exception {
         KvctlRunner.RunningCommand bench = kvctl.startCommand(
                 "bench", "--duration", "1h", "--warmup", "0", "--prefix", "gap:", "--timeout", "3s", "--clients", "1");
@@ -76,6 +78,7 @@ final class BenchIT {
      * clients that wait for each response would have sent only 16.
      */
     @Test
+    @Tag("soak")
     void fixedRateLatencyIncludesAllRequestsDelayedByPause() throws Exception {
         Path report = temp.resolve("bench.html");
         KvctlRunner.RunningCommand bench = kvctl.startCommand(

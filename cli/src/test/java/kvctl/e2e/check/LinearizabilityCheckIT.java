@@ -70,6 +70,7 @@ final class LinearizabilityCheckIT {
     }
 
     @Test
+    @Tag("soak")
     void G16_clusterStaysLinearizableWhileMigrationsAreCancelled() throws Exception {
         int keys = TestSet.IS_SOAK ? 100_000 : 2_000;
         kvctl.run("bench", "--fill", "--clients", "64", "--timeout", "30s", "--keys", "" + keys)

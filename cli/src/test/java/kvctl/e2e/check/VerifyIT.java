@@ -130,6 +130,7 @@ final class VerifyIT {
     }
 
     @Test
+    @Tag("soak")
     void sigtermAbortsVerifyCaseAndHealsItsFaults() throws Exception {
         KvctlRunner.CommandResult result;
         try (Debugger verify =

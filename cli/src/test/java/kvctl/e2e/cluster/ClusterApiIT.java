@@ -62,6 +62,7 @@ final class ClusterApiIT {
 
     /** The manual's example must run unmodified with only the packaged jar and JUnit on the class path. */
     @Test
+    @Tag("soak")
     void documentedExampleTestPasses() throws Exception {
         Matcher example = EXAMPLE_TEST.matcher(Files.readString(Path.of("docs/java-testing.md")));
         assertThat(example.find()).isTrue();
@@ -71,6 +72,7 @@ final class ClusterApiIT {
     }
 
     @Test
+    @Tag("soak")
     void extensionManagesOneClusterForFaultsAndReconfigurations() throws Exception {
         String output = runScenario(ClusterScenarios.SharedCluster.class);
         assertThat(output)
@@ -81,6 +83,7 @@ final class ClusterApiIT {
     }
 
     @Test
+    @Tag("soak")
     void clusterThatHasLostAllDisksDoesNotRestartEmpty() throws Exception {
         assertThat(runScenario(ClusterScenarios.LostDisks.class)).endsWith("1 passed, 0 failed\n");
     }
@@ -125,6 +128,7 @@ final class ClusterApiIT {
     }
 
     @Test
+    @Tag("soak")
     void failedRepairFailsOnlyOneTest() throws Exception {
         assertThat(runScenario(ClusterScenarios.Unrepairable.class))
                 .contains("FAILED closesTheCluster(")
@@ -174,6 +178,7 @@ final class ClusterApiIT {
      * paused.
      */
     @Test
+    @Tag("soak")
     void lifecycleMethodsWorkInEveryStateAndPausedNodeExitsWithJvm() throws Exception {
         Path log = temp.resolve("program.log");
         Process program = javaProcess(TEST_CLASS_PATH, NodeLifecycleTestProgram.class)

@@ -106,6 +106,7 @@ final class ClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void inMemoryDataSurvivesRollingRestartButNotFullShutdown() throws Exception {
         Path file = temp.resolve("memory.yaml");
         Files.writeString(file, """

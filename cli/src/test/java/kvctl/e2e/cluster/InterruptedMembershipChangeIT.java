@@ -82,6 +82,7 @@ final class InterruptedMembershipChangeIT {
     }
 
     @Test
+    @Tag("soak")
     void repeatingRemoveCompletesInterruptedRemoval() throws Exception {
         kvctl = SharedCluster.acquire();
         kvctl.run("node", "add", "n4", "--empty").assertSuccess();

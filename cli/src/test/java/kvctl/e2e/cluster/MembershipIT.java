@@ -76,6 +76,7 @@ final class MembershipIT {
     }
 
     @Test
+    @Tag("soak")
     void M5_D11_noWriteIsLostOrRejectedWhileAllNodesAreReplaced() throws Exception {
         kvctl.startCluster();
         AtomicBoolean stopped = new AtomicBoolean();
@@ -176,6 +177,7 @@ final class MembershipIT {
     }
 
     @Test
+    @Tag("soak")
     void D11_secondReplacementIsRejectedUntilFirstHasCaughtUp() throws Exception {
         KvctlRunner shared = SharedCluster.acquire();
         shared.run("put", "city", "Delhi").assertSuccess();

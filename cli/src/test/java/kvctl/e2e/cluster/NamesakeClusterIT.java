@@ -199,6 +199,7 @@ final class NamesakeClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void noCommandStartsAClusterEmptyOrChangesTheCurrentOne() throws Exception {
         KvctlRunner kvctl = new KvctlRunner(directory.resolve("own"));
         try {

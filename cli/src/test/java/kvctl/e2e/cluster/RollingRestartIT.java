@@ -14,12 +14,14 @@ import kvctl.e2e.KvctlRunner;
 import kvctl.e2e.SequenceAppender;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Performs a rolling restart of all nodes while clients write continuously. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
+@Tag("soak")
 final class RollingRestartIT {
     private static final int WRITER_COUNT = 8;
     private static final long PAUSE_MS = 20;

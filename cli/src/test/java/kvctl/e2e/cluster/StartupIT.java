@@ -42,6 +42,7 @@ final class StartupIT {
     }
 
     @Test
+    @Tag("soak")
     void isolatedNodeStartsAndLostGroupDoesNotBlockOtherGroups() throws Exception {
         Path file = writeTopology("nodes: { a: , b: , c: , d: }\ncontroller: [c]\ngroups: { g1: [a, b], g2: [c, d] }");
         // This initial heap size exceeds a node's maximum heap. Some organizations set such an option for all JVMs.

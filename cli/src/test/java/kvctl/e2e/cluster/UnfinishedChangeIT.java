@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import kvctl.e2e.KvctlRunner;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -36,6 +37,7 @@ final class UnfinishedChangeIT {
     }
 
     @Test
+    @Tag("soak")
     void applyFailsIfAnAddedNodeKeepsAnotherAddress() throws Exception {
         kvctl.run("node", "add", "n2", "--empty", "--port=" + (kvctl.basePort() + 1), "--wait=120s")
                 .assertSuccess();
@@ -58,6 +60,7 @@ final class UnfinishedChangeIT {
     }
 
     @Test
+    @Tag("soak")
     void checkpointRestoreFailsIfAFaultCannotBeInjected() throws Exception {
         kvctl.run("-e", "put city Delhi", "-e", "disk n1 slow 1ms", "-e", "checkpoint save slow", "-e", "delete city")
                 .assertSuccess();

@@ -14,6 +14,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import kvctl.TestSet;
 import kvctl.cli.BuildArtifacts;
 import kvctl.cli.command.script.FaultScript;
 import kvctl.e2e.KvctlRunner;
@@ -93,13 +94,12 @@ final class CommandCompatibilityIT {
 
     @Test
     void quickExamplesBehaveAsInPreviousRelease() throws Exception {
-        compareExamples(Kind.KEYS_AND_VIEWS, Kind.FAULTS);
-        compareScript(FaultScript.forFileName("isolate-leader.kv"));
+        compareExamples(Kind.KEYS_AND_VIEWS);
     }
 
     @Tag("soak")
     @ParameterizedTest
-    @EnumSource(names = {"SHELL", "SHARDS", "PROCESSES", "MEMBERSHIP"})
+    @EnumSource(names = {"FAULTS", "SHELL", "SHARDS", "PROCESSES", "MEMBERSHIP"})
     void slowExamplesBehaveAsInPreviousRelease(Kind kind) throws Exception {
         compareExamples(kind);
     }
@@ -112,23 +112,22 @@ final class CommandCompatibilityIT {
         }
     }
 
-    private void compareExamples(Kind... kinds) throws Exception {
+    private void compareExamples(Kind kind) throws Exception {
         List<HelpExample> all =
                 HelpExample.listAll(line -> previous.run(line, "auto").out());
-        for (Kind kind : kinds) {
-            List<HelpExample> examples = all.stream()
-                    .filter(example -> example.kind() == kind)
-                    .sorted(Comparator.comparing(
-                            example -> LAST_EXAMPLES.matcher(example.line()).find()))
-                    .toList();
-            int attempts = kind == Kind.KEYS_AND_VIEWS || kind == Kind.FAULTS ? MAX_ATTEMPTS : 1;
-            int successes = 0;
-            for (HelpExample example : examples) {
-                successes += compare(example.line(), attempts, release -> runExample(release, example)) == 0 ? 1 : 0;
-            }
-            // Some examples need another state and fail on both releases, but a broken fixture would fail them all.
-            assertThat(successes).as("successful examples of %s", kind).isGreaterThan(examples.size() / 3);
+        List<HelpExample> ofKind = all.stream()
+                .filter(example -> example.kind() == kind)
+                .sorted(Comparator.comparing(
+                        example -> LAST_EXAMPLES.matcher(example.line()).find()))
+                .toList();
+        List<HelpExample> examples = TestSet.sample(ofKind, 3);
+        int attempts = kind == Kind.KEYS_AND_VIEWS || kind == Kind.FAULTS ? MAX_ATTEMPTS : 1;
+        int successes = 0;
+        for (HelpExample example : examples) {
+            successes += compare(example.line(), attempts, release -> runExample(release, example)) == 0 ? 1 : 0;
         }
+        // Some examples need another state and fail on both releases, but a broken fixture would fail them all.
+        assertThat(successes).as("successful examples of %s", kind).isGreaterThan(examples.size() / 3);
     }
 
     private static List<CommandResult> runExample(ReleaseFixture release, HelpExample example) throws Exception {

@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import kvctl.TestSet;
 import kvctl.cli.BuildArtifacts;
 import kvctl.client.KvClient;
 import kvctl.e2e.KvctlRunner;
@@ -25,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Runs nodes of the previous release and of this build in one cluster. That release is built from the Git history unless
@@ -93,8 +94,12 @@ final class PreviousReleaseIT {
         }
     }
 
+    static List<String> placements() {
+        return TestSet.sample(List.of("balanced", "ring"), 2);
+    }
+
     @ParameterizedTest
-    @ValueSource(strings = {"balanced", "ring"})
+    @MethodSource("placements")
     void rollingUpgradeAndRollbackUnderLoadLoseNoWriteAndFailNoRequest(String placement) throws Exception {
         String topology =
                 "{ nodes: 3, shards: 16, placement: %s, base_port: %d }".formatted(placement, current.basePort());
@@ -136,6 +141,7 @@ final class PreviousReleaseIT {
 
     /** The shard is large enough for several DROP entries, which must delete the same rows in both releases. */
     @Test
+    @Tag("soak")
     void replicasOfBothReleasesAreEqualAfterAMigration() throws Exception {
         startMixedCluster("{ g1: [n1, n3], g2: [n2, n4] }");
         run(current, "bench --fill --value-size 200 --clients 256 --keys " + KEYS);

@@ -21,6 +21,7 @@ import kvctl.node.auth.NodeCertificate;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Tls;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -84,6 +85,7 @@ final class CertificateDeliveryIT {
 
     /** Compose mounts each secret as a single file. Like a hard link, such a mount does not follow a rename. */
     @Test
+    @Tag("soak")
     void composeContainerSeesTheRenewalInItsMountedFiles() throws Exception {
         Topology.Node node = deploy("compose", 1);
         JsonNode compose = YAML.readTree(export.resolve("compose.yaml"));
@@ -100,6 +102,7 @@ final class CertificateDeliveryIT {
     }
 
     @Test
+    @Tag("soak")
     void sidecarPassesOnlyTheFilesOfItsPodFromTheUpdatedSecret() throws Exception {
         Topology.Node node = deploy("k8s", 2);
         Path all = Files.createDirectory(temp.resolve("all"));

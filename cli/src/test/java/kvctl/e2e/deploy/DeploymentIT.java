@@ -42,6 +42,7 @@ import tools.jackson.databind.ObjectMapper;
  */
 @EnabledOnOs(OS.LINUX)
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
+@Tag("soak")
 final class DeploymentIT {
     private static final String DEPLOYMENT = "deployment.md";
     private static final String CONNECT =
@@ -83,7 +84,6 @@ final class DeploymentIT {
     }
 
     @Test
-    @Tag("soak")
     void proceduresOfTheManualLoseNoWriteAndFailNoRequest() throws Exception {
         deploy();
         operator.startLoad("db1:7101,db2:7101,db3:7101", "certs", "load");
@@ -333,7 +333,6 @@ final class DeploymentIT {
      * the Service for clients resolves to all pods.
      */
     @Test
-    @Tag("soak")
     void clientInAnotherKubernetesNamespaceSurvivesTheLossOfAPod() throws Exception {
         String steps = operator.run("kvctl topology export -f team.yaml --format k8s --namespace shop --out k8s");
         operator.run(fromOutput(steps, "cluster certs"));

@@ -11,6 +11,7 @@ import java.util.concurrent.FutureTask;
 import kvctl.e2e.VirtualHosts;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * loopback interface of another host, so the client can reach nothing but the balancer.
  */
 @EnabledOnOs(OS.LINUX)
+@Tag("soak")
 final class LoadBalancerIT {
     @TempDir
     Path temp;

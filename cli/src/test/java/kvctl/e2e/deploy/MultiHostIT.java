@@ -28,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @EnabledOnOs(OS.LINUX)
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
+@Tag("soak")
 final class MultiHostIT {
     private static final List<String> NODES = List.of("n1", "n2", "n3");
 
@@ -152,7 +153,6 @@ final class MultiHostIT {
     }
 
     @Test
-    @Tag("soak")
     void clusterRunsTourScriptAndSurvivesLinkFailuresAndAddressChange() throws Exception {
         enableTlsAndTokens();
         startAllNodes();
@@ -180,7 +180,6 @@ final class MultiHostIT {
      * down.
      */
     @Test
-    @Tag("soak")
     void nodeRejoinsQuicklyAfterLongPartition() throws Exception {
         startAllNodes();
         hosts.disconnect(1);

@@ -29,13 +29,16 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests the documentation by pasting its commands into bash and zsh on a terminal, and into the REPL, as a new user
  * with an empty home directory would.
  *
- * <p>In the soak set, the REPL also runs every page. Both shells and the REPL always parse every block, and the shells
- * take turns running the blocks.
+ * <p>CI runs a sample of the pages, and the soak set runs every page, also in the REPL. Both shells and the REPL always
+ * parse every block, and the shells take turns running the blocks.
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class ReadmeIT {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
     private static final List<String> SHELLS = List.of("bash", "zsh");
+
+    /** Matches the pages whose blocks CI runs. The soak set runs all pages. */
+    private static final String CI_PAGES = "README.md|cli/docs/(getting-started|data|scripts|http|redis).md";
 
     /** Prefixes of the command lines that this test never runs, each with the reason. */
     private static final Map<String, String> SKIPPED_COMMANDS = Map.ofEntries(
@@ -268,7 +271,7 @@ final class ReadmeIT {
      * cluster unchanged, then the rest. {@code -Dkvctl.page=cli/docs/data.md} selects a single page.
      */
     private List<MarkdownPage> runnablePages() {
-        String only = System.getProperty("kvctl.page", ".*");
+        String only = System.getProperty("kvctl.page", IS_SOAK ? ".*" : CI_PAGES);
         return pages.stream()
                 .filter(page -> page.file().matches(only))
                 // Skip the pages that need an older release and running clients.

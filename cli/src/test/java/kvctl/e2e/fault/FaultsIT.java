@@ -13,6 +13,7 @@ import kvctl.e2e.KvctlRunner;
 import kvctl.e2e.SharedCluster;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -140,6 +141,7 @@ final class FaultsIT {
     }
 
     @Test
+    @Tag("soak")
     void pauseOfAllNodesDoesNotWaitForThemToRespond() throws Exception {
         Process pause = kvctl.startCommand("--timeout", "1h", "pause", "all").process();
         try {

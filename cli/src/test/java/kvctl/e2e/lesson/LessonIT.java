@@ -1,7 +1,6 @@
 package kvctl.e2e.lesson;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static kvctl.TestSet.IS_SOAK;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -167,7 +166,6 @@ final class LessonIT {
                 .toList();
     }
 
-    /** {@code LectureIT} runs every lesson, so CI repeats only two here, which use a lock and many keys. */
     @Test
     @Tag("soak")
     void lessonsCompleteOnTwoGroupsAndLeaveExistingKeysUnchanged() throws Exception {
@@ -179,7 +177,7 @@ final class LessonIT {
         List<String> lessons = new ArrayList<>(readLessonNames(LECTURE));
         lessons.remove("figure-8"); // It needs five nodes.
         lessons.addAll(List.of("locate", "move", "handover", "hot-key"));
-        for (String lesson : IS_SOAK ? lessons : List.of("lock", "move")) {
+        for (String lesson : lessons) {
             assertThat(kvctl.run("lesson", lesson, "--auto").assertSuccess().out())
                     .doesNotContainPattern(UNRESOLVED_PLACEHOLDER)
                     .contains("\nThe answer is ", "\nTakeaway: ");
@@ -192,8 +190,7 @@ final class LessonIT {
     @Test
     @Tag("soak")
     void lessonGetsATemporaryClusterIfTheCurrentOneCannotShowIt() throws Exception {
-        for (String name :
-                IS_SOAK ? List.of("join", "redirect", "group-down", "controller-down") : List.of("redirect")) {
+        for (String name : List.of("join", "redirect", "group-down", "controller-down")) {
             KvctlRunner.CommandResult result = kvctl.run("lesson", name, "--auto");
             assertThat(result.assertSuccess().err()).contains("temporary cluster of 6 nodes");
             assertThat(result.out()).contains("\nTakeaway: ");
@@ -215,6 +212,7 @@ final class LessonIT {
     }
 
     @Test
+    @Tag("soak")
     void lessonFileGetsATemporaryClusterIfNoneIsRunning(@TempDir Path temp) throws Exception {
         KvctlRunner newcomer = new KvctlRunner(temp.resolve("home"));
 
@@ -258,6 +256,7 @@ final class LessonIT {
     }
 
     @Test
+    @Tag("soak")
     void outputOfCommandsOnTemporaryClusterFitsTheTerminal(@TempDir Path temp) throws Exception {
         Path file = Files.writeString(temp.resolve("mine.lesson"), "== mine: Mine\nText\n$ kill {one}\n");
         try (PseudoTerminal terminal = new PseudoTerminal()) {
@@ -297,8 +296,8 @@ final class LessonIT {
         }
     }
 
-    /** CI runs only the lesson that needs five nodes, which {@code LectureIT} omits. */
     @Test
+    @Tag("soak")
     void lectureCompletesInSlowMotionDespiteLeftoverFaults(@TempDir Path temp) throws Exception {
         KvctlRunner teacher = new KvctlRunner(temp.resolve("home"));
         try {
@@ -309,8 +308,7 @@ final class LessonIT {
                     "-f",
                     Files.writeString(temp.resolve("class.yaml"), topology).toString());
             teacher.run("-e", "slow", "-e", "cut n1-n2", "-e", "pause n3").assertSuccess();
-            Path script = IS_SOAK ? LECTURE : Files.writeString(temp.resolve("one.kv"), "lesson figure-8\n");
-            String output = teacher.run("-f", script.toString()).assertSuccess().out();
+            String output = teacher.run("-f", LECTURE.toString()).assertSuccess().out();
             assertThat(output)
                     .startsWith("The cluster is not ready for a lesson: n3 does not respond. Repairing it first");
             assertThat(output)
@@ -321,12 +319,10 @@ final class LessonIT {
                             .matcher(output)
                             .results())
                     .as("one answer per question")
-                    .hasSize(IS_SOAK ? 36 : 3);
-            if (IS_SOAK) {
-                assertThat(countReceivedSnapshots(teacher.clusterDir("class")))
-                        .as("snapshots sent in lesson 'behind'")
-                        .isPositive();
-            }
+                    .hasSize(36);
+            assertThat(countReceivedSnapshots(teacher.clusterDir("class")))
+                    .as("snapshots sent in lesson 'behind'")
+                    .isPositive();
             assertThat(teacher.run("faults", "--no-header")
                             .assertSuccess()
                             .out()

@@ -37,12 +37,7 @@ final class JobsUnderLoadIT {
     private static final long CASE_TIMEOUT_S = 300;
 
     /** The cases that run in CI. Each covers a different way in which a job or its clients have stalled. */
-    private static final List<String> SAMPLE = List.of(
-            "NEW_REPLICA/OVERWRITES",
-            "NONE/UNCACHED_READS",
-            "STUCK_MIGRATION/INSERTS",
-            "REPLICA_BEHIND_NARROW_LINK/INSERTS",
-            "NEW_REPLICA/SCANS");
+    private static final List<String> SAMPLE = List.of("NEW_REPLICA/OVERWRITES", "STUCK_MIGRATION/INSERTS");
 
     /** The cases that may take over twice as long as with the previous release, with the reason. */
     private static final Map<String, String> SLOWER_CASES = Map.of(

@@ -24,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs tests with the code for other operating systems: that for macOS on Linux itself, and that for Windows under Wine. */
 @EnabledOnOs(OS.LINUX)
+@Tag("soak")
 final class PlatformsIT {
     private static final Path WINDOWS_JAVA = Path.of("../target/windows-jdk/Library/lib/jvm/bin/java.exe")
             .toAbsolutePath()
@@ -44,7 +45,6 @@ final class PlatformsIT {
     }
 
     @Test
-    @Tag("soak")
     @Tag("alone")
     void sessionAndStorageTestsPassUnderWine() throws Exception {
         assumeTrue(

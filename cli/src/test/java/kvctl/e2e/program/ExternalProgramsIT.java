@@ -22,6 +22,7 @@ import kvctl.program.host.MessageLogEntry;
 import kvctl.program.host.MessageLogEntry.Outcome;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -57,6 +58,7 @@ final class ExternalProgramsIT {
     }
 
     @Test
+    @Tag("soak")
     void startFailuresReportCauseAndDoNotBlockNextStart() throws Exception {
         assertThat(startExpectingFailure(FAULTY_PROGRAM + " buffered", "8s"))
                 .contains("its output is buffered and appeared only when it exited");
@@ -96,6 +98,7 @@ final class ExternalProgramsIT {
     }
 
     @Test
+    @Tag("soak")
     void eachRuntimeErrorOfProgramIsReported() throws Exception {
         kvctl.startCluster("--program", FAULTY_PROGRAM, "--nodes", "1");
         assertThat(kvctl.run("put", "error", "1").assertExitCode(6).err())
@@ -226,6 +229,7 @@ final class ExternalProgramsIT {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
+    @Tag("soak")
     void killAndStopWaitUntilProgramHostHasNoticedExit(boolean isKill) throws Exception {
         kvctl.startCluster("--program", RING_PROGRAM, "--nodes", "1");
         ClusterDir dir = kvctl.clusterDir("program");

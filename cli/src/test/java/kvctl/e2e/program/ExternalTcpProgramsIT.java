@@ -156,6 +156,7 @@ final class ExternalTcpProgramsIT {
     }
 
     @Test
+    @Tag("soak")
     void checkNamesMissingSettingsAndLinkFaultsNeedProxiedTraffic() throws Exception {
         String topology = """
                 cluster: program

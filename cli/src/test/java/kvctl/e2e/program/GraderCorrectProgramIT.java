@@ -11,10 +11,7 @@ final class GraderCorrectProgramIT extends GraderTestBase {
     @ParameterizedTest
     @CsvSource({
         "none, Operations Concurrent Restart Unreliable",
-        "none, IsolatedLeader PausedLeader EvenSplit DelayedAppend DelayedAck DeposedLeader DivergentLog",
-        "none, Figure8 LeaderCrash LostVoteRequests StaleCandidate VoteAfterRestart DelayedVote",
-        "envelope+forwards+pre-vote+snapshots, TwoCandidates Snapshot",
-        "commits-on-progress, EarlierTermAck"
+        "envelope+forwards+pre-vote+snapshots, TwoCandidates Snapshot"
     })
     void correctProgramPasses(String style, String scenarios) throws Exception {
         assertThat(grade(programWith(style), scenarios).assertSuccess().out().replaceAll("\\s", ""))
@@ -25,11 +22,14 @@ final class GraderCorrectProgramIT extends GraderTestBase {
     @Tag("soak")
     @ParameterizedTest
     @CsvSource({
+        "none, IsolatedLeader PausedLeader EvenSplit DelayedAppend DelayedAck DeposedLeader DivergentLog",
+        "none, Figure8 LeaderCrash LostVoteRequests StaleCandidate VoteAfterRestart DelayedVote",
+        "commits-on-progress, EarlierTermAck",
         "none, TwoCandidates Snapshot",
         "envelope+forwards+pre-vote+snapshots, Figure8 VoteAfterRestart DelayedVote",
         "no-op+pre-vote, EarlierTermAck"
     })
-    void correctProgramInAnotherStylePasses(String style, String scenarios) throws Exception {
+    void correctProgramPassesFurtherScenariosAndStyles(String style, String scenarios) throws Exception {
         correctProgramPasses(style, scenarios);
     }
 }

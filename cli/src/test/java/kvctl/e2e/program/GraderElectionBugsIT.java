@@ -7,13 +7,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Tests that the scenarios of the grader find the planted bugs in leader election. */
 final class GraderElectionBugsIT extends GraderTestBase {
     @ParameterizedTest
-    @CsvSource({
-        "forgets-its-vote, VoteAfterRestart",
-        "votes-for-longest-log, DivergentLog",
-        "counts-old-votes, DelayedVote",
-        "accepts-old-terms, DeposedLeader",
-        "votes-twice+pre-vote, TwoCandidates"
-    })
+    @CsvSource({"forgets-its-vote, VoteAfterRestart"})
     void scenarioFindsTheBugThatItTargets(String bug, String scenario) throws Exception {
         assertScenarioFindsBug(bug, scenario);
     }
@@ -21,12 +15,16 @@ final class GraderElectionBugsIT extends GraderTestBase {
     @Tag("soak")
     @ParameterizedTest
     @CsvSource({
+        "votes-for-longest-log, DivergentLog",
+        "counts-old-votes, DelayedVote",
+        "accepts-old-terms, DeposedLeader",
+        "votes-twice+pre-vote, TwoCandidates",
         "votes-twice, TwoCandidates",
         "votes-twice+late-first-append, TwoCandidates",
         "forgets-its-vote+pre-vote, VoteAfterRestart",
         "counts-old-votes+pre-vote, DelayedVote"
     })
-    void scenarioFindsTheSameBugInAnotherStyle(String bug, String scenario) throws Exception {
+    void scenarioFindsFurtherBugsAndStyles(String bug, String scenario) throws Exception {
         assertScenarioFindsBug(bug, scenario);
     }
 }

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Test;
 /** Tests the verdicts of the grader when a program hangs or a scenario cannot reach its situation. */
 final class GraderNoProgressIT extends GraderTestBase {
     @Test
+    @Tag("soak")
     void scenarioThatDoesNotReachItsSituationDoesNotPass() throws Exception {
         KvctlRunner.CommandResult result = grade(
                         programWith("hides-its-term") + " {snapshot_entries}", "TwoCandidates Snapshot --patience 0.3")
@@ -20,6 +21,7 @@ final class GraderNoProgressIT extends GraderTestBase {
     }
 
     @Test
+    @Tag("soak")
     void hangIsReportedOnceWithTheException() throws Exception {
         KvctlRunner.CommandResult result = grade(
                         programWith("stops-after-its-first-term"), "Operations PausedLeader LeaderCrash --patience 0.3")

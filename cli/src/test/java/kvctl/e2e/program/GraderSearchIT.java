@@ -12,8 +12,8 @@ import tools.jackson.databind.JsonNode;
 /** Tests the grader's search of random schedules, which runs up to 40 clusters and needs the whole machine. */
 @Tag("alone")
 @Tag("exclusive")
+@Tag("soak")
 final class GraderSearchIT extends GraderTestBase {
-    @Tag("soak")
     @Test
     void searchPassesACorrectProgram() throws Exception {
         KvctlRunner.CommandResult result = grade(programWith("envelope+forwards+snapshots"), "Search --seed 1")
@@ -28,7 +28,6 @@ final class GraderSearchIT extends GraderTestBase {
         assertSearchFinds("acknowledges-its-whole-log");
     }
 
-    @Tag("soak")
     @Test
     void searchFindsABugInAProgramThatUsesRpc() throws Exception {
         assertSearchFinds("counts-old-acknowledgements+rpc");

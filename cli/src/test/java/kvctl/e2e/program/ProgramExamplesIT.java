@@ -48,6 +48,7 @@ final class ProgramExamplesIT {
     }
 
     @Test
+    @Tag("soak")
     void correctRaftExampleIsLinearizableAndKeepsItsData() throws Exception {
         startCluster("raft.py", "", 5);
         kvctl.run("put", "city", "Delhi").assertSuccess();

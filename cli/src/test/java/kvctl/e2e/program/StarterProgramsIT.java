@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Grades the starter programs in {@code examples/programs}, which use the protocol correctly but replicate nothing. */
+@Tag("soak")
 final class StarterProgramsIT {
     private static final Path EXAMPLES = Path.of("../examples/programs").toAbsolutePath();
     private static final Path JAVA = Path.of(System.getProperty("java.home"), "bin", "java");
@@ -26,7 +27,6 @@ final class StarterProgramsIT {
     }
 
     @Test
-    @Tag("soak")
     void javaStarterPassesFirstScenariosAndFailsRestart() throws Exception {
         String source = EXAMPLES.resolve("Starter.java").toString();
         String classes = temp.resolve("classes").toString();

@@ -43,6 +43,7 @@ final class VerifyProgramIT extends GraderTestBase {
     }
 
     @Test
+    @Tag("soak")
     void skippedScenarioLeavesTheVerdictUnknown() throws Exception {
         String program = writeUnreplicatedStore("");
         grade(program, "Startup").assertSuccess();
@@ -71,6 +72,7 @@ final class VerifyProgramIT extends GraderTestBase {
     }
 
     @Test
+    @Tag("soak")
     void unreplicatedStoreFailsAndConcurrentRunsKeepTheirOwnEvidence() throws Exception {
         String program = writeUnreplicatedStore("");
         String arguments = "LeaderCrash --patience 0.3 --evidence class";
@@ -153,6 +155,7 @@ final class VerifyProgramIT extends GraderTestBase {
     }
 
     @Test
+    @Tag("soak")
     void interruptedRunStopsItsNodes() throws Exception {
         KvctlRunner.RunningCommand running = kvctl.startCommand("verify", "--program", programWith("none"));
         assertThat(Poll.until(60_000, 20, () -> running.readStderr().contains("succeeded")))

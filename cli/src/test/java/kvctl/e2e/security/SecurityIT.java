@@ -103,13 +103,13 @@ final class SecurityIT {
     }
 
     @Test
+    @Tag("soak")
     void followingTheSecurityPageProtectsRunningCluster() throws Exception {
         Path topology = Files.writeString(
                 temp.resolve("cities.yaml"),
                 "cluster: demo\nbase_port: " + kvctl.basePort()
                         + "\nnodes: {n1: {}, n2: {}, n3: {}}\ngroups: {g1: [n1, n2, n3]}\nnames: [kv.example.org]\n");
-        // Restrict the JIT to C1. These nodes exit before C2 would pay off.
-        kvctl.startCluster("-f", topology.toString(), "--jvm-arg=-XX:TieredStopAtLevel=1");
+        kvctl.startCluster("-f", topology.toString());
         kvctl.run("put", "k", "v").assertSuccess();
         turnOnTlsAndTokens(topology);
         assertOnlyRequestsWithTlsAndTokenAreServed();

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
+import kvctl.TestSet;
 import kvctl.cli.Suggestions;
 import kvctl.e2e.KvctlRunner;
 import kvctl.e2e.KvctlRunner.CommandResult;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
@@ -76,6 +78,9 @@ final class AdviceIT {
             > node add n5 --empty > wait migrated; leave g3 --wait
             > leave n5
             """;
+
+    /** CI runs only the first situations, because each one leaves the cluster to the next. */
+    private static final int CI_SITUATIONS = 12;
 
     /** The values that a user would put in place of the placeholders. {@code FILE} is a new file in each situation. */
     private static final Map<String, String> PLACEHOLDERS = Map.of(
@@ -139,7 +144,7 @@ final class AdviceIT {
     }
 
     static Stream<String> situations() {
-        return SITUATIONS.lines();
+        return SITUATIONS.lines().limit(TestSet.IS_SOAK ? Long.MAX_VALUE : CI_SITUATIONS);
     }
 
     @ParameterizedTest
@@ -162,6 +167,7 @@ final class AdviceIT {
 
     @Test
     @Order(2)
+    @Tag("soak")
     void everyKindOfSuggestionIsFollowedOrHasAReason() throws Exception {
         Set<String> kinds = Suggestions.findKindsInSources();
         List<String> excused = REASONS.values().stream()

@@ -100,6 +100,7 @@ final class BlockedCommandsIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"cluster down", "stop n2"})
+    @Tag("soak")
     void slowStopIsAnnounced(String line) throws Exception {
         KvctlRunner.RunningCommand running = kvctl.startCommand("-e", "disk n2 slow 3s", "-e", "put k 1", "-e", line);
 
@@ -108,6 +109,7 @@ final class BlockedCommandsIT {
     }
 
     @Test
+    @Tag("soak")
     void slowPollOfTheNodesIsAnnounced(@TempDir Path out) throws Exception {
         assertPollIsAnnounced("checkpoint", "save", "a");
         assertPollIsAnnounced("checkpoint", "restore", "a", "--yes");
@@ -141,6 +143,7 @@ final class BlockedCommandsIT {
     }
 
     @Test
+    @Tag("soak")
     void statusReportsHowLongTheGroupsHaveHadNoLeader() throws Exception {
         kvctl.run("delay", "all", "30s").assertSuccess();
 

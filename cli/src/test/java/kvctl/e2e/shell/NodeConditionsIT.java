@@ -14,6 +14,7 @@ import kvctl.cluster.local.ProcessRef;
 import kvctl.e2e.KvctlRunner;
 import kvctl.node.health.NodeCondition;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Checks statements and hints in the conditions of a node that {@code DiagnosisTruthTest} cannot simulate. n3 has the
  * condition while n2 is down, so there is no majority, and starting n3 would not help.
  */
+@Tag("soak")
 final class NodeConditionsIT {
     private static final Pattern REMEDY = Pattern.compile("'kvctl ([^']+)'(?=[^.]* restores the)");
 

@@ -30,6 +30,7 @@ final class ReplSessionIT {
     }
 
     @Test
+    @Tag("soak")
     void sessionKeepsItsKeyAfterKillingTheLeader() throws Exception {
         KvctlRunner.RunningCommand repl = terminal.startCommand(kvctl);
         try {

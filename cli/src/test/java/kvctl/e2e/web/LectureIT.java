@@ -131,14 +131,14 @@ final class LectureIT {
         assertThat(captureState()).isEqualTo(initialState);
     }
 
-    /** Outside the soak set, returns the three lessons that no simulation can run, and one or two of each lecture. */
+    /** Outside the soak set, returns the three lessons that no simulation can run. */
     static List<String> lessons() {
         String selected = System.getProperty("kvctl.lessons");
         if (selected != null) {
             return List.of(selected.split(","));
         }
         if (!IS_SOAK && SCREENSHOT_DIR == null && PHONE_DIR == null) {
-            return List.of("commit", "two-nodes", "members", "lock", "join", "move");
+            return List.of("two-nodes", "members", "lock");
         }
         return Lesson.loadStandardLessons().stream()
                 .map(Lesson::name)

@@ -107,6 +107,7 @@ final class LiveViewIT {
 
     /** A busy machine may skip the few frames between the last vote and the first heartbeat, so the election repeats. */
     @Test
+    @Tag("soak")
     void onlyTheIsolatedLeaderReachesNoMajorityInAnyFrameOfASlowElection() {
         await().atMost(TIMEOUT).pollInSameThread().until(() -> {
             kvctl.run("slow").assertSuccess();

@@ -49,6 +49,7 @@ final class RaftPictureIT {
 
     @Tag("alone")
     @Test
+    @Tag("soak")
     void figure8StopsWithUncommittedMajorityAndShowsBothEndings() throws IOException {
         begin("", "figure-8");
         completeStepsUpTo(3);
@@ -145,6 +146,7 @@ final class RaftPictureIT {
     /** Draws a group of its own, because the simulation always has five nodes and does not label its messages. */
     @ParameterizedTest
     @ValueSource(ints = {2, 3, 4, 5})
+    @Tag("soak")
     void arrowToAnyNodeAndMessageLabelsCrossNothing(int nodeCount) throws IOException {
         begin("", "commit");
         completeStepsUpTo(1);

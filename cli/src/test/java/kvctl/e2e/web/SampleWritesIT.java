@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the overview's switch for sample writes in a browser, on a real cluster. */
 @Tag("alone") // Among other tests' nodes, the browser can get too little CPU time to respond.
+@Tag("soak")
 final class SampleWritesIT {
     private static final String SWITCH = "document.querySelector('#samples button')";
     private static final String IS_ON = SWITCH + "?.ariaChecked";

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests on the standalone page that a phone shows the facts from which the answers of the sharding lecture follow. */
+@Tag("soak")
 final class ShardingPictureIT {
     static final String COMMITTED_FREEZE_ENTRIES = "[...document.querySelectorAll('#figure .entry:not(.open) .holds')]"
             + ".filter(each => each.textContent.startsWith('freeze')).length";
@@ -58,7 +59,6 @@ final class ShardingPictureIT {
     }
 
     @Test
-    @Tag("soak")
     void questionAboutValueShowsValueInItsShard() {
         begin("redirect");
         advanceTo("What will she get");
@@ -66,7 +66,6 @@ final class ShardingPictureIT {
     }
 
     @Test
-    @Tag("soak")
     void labelsOfComingKillsDoNotOverlapAndEarlierRequestsStay() {
         begin("controller-down");
         advanceTo("Next we kill");
@@ -76,7 +75,6 @@ final class ShardingPictureIT {
     }
 
     @Test
-    @Tag("soak")
     void phasesAreShownBeforeMigrationStarts() {
         begin("move");
         advanceTo("Next we move");
@@ -92,7 +90,6 @@ final class ShardingPictureIT {
     }
 
     @Test
-    @Tag("soak")
     void ringHasLegendForMovedKeys() {
         begin("join");
         advanceTo("virtual nodes");

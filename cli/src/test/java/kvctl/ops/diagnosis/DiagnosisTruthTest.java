@@ -45,7 +45,7 @@ import tools.jackson.databind.ObjectMapper;
  * {@link SeedRange#fromProperties} for how to select other seeds.
  */
 class DiagnosisTruthTest {
-    private static final int DEFAULT_SEEDS = 200;
+    private static final int SOAK_SEEDS = 200;
     private static final String COMMAND = "kvctl -c \\S+ ";
     private static final Pattern REMEDY = Pattern.compile("'" + COMMAND + "([^']+)'(?=[^.]* (restores|lets) the)");
 
@@ -73,13 +73,13 @@ class DiagnosisTruthTest {
     private final List<String> unwritten = new ArrayList<>();
 
     static LongStream seeds() {
-        return SeedRange.fromProperties(System.getProperties(), TestSet.IS_SHORT ? 20 : DEFAULT_SEEDS)
+        return SeedRange.fromProperties(System.getProperties(), TestSet.IS_SOAK ? SOAK_SEEDS : 30)
                 .seeds();
     }
 
     @AfterAll
     static void seedsHaveUsedEveryKindOfFailure() {
-        if (seedCount >= DEFAULT_SEEDS) {
+        if (seedCount >= SOAK_SEEDS) {
             assertThat(INGREDIENTS)
                     .containsAll(EnumSet.complementOf(CONDITIONS_OF_REAL_PROCESSES))
                     .containsAll(EnumSet.complementOf(EnumSet.of(NodeRun.State.NEW)))

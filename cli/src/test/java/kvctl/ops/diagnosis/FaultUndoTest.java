@@ -39,7 +39,7 @@ class FaultUndoTest {
     private Path home;
 
     static LongStream seeds() {
-        return SeedRange.fromProperties(System.getProperties(), TestSet.IS_SHORT ? 8 : 100)
+        return SeedRange.fromProperties(System.getProperties(), TestSet.IS_SOAK ? 100 : 15)
                 .seeds();
     }
 

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import javax.tools.ToolProvider;
 import kvctl.cli.BuildArtifacts;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,6 +26,7 @@ final class BrowserCompilerIT {
     }
 
     @Test
+    @Tag("soak")
     void changedClassOutdatesThePreviousScriptAndThePage() throws Exception {
         Files.copy(BUILT_SCRIPT, temp.resolve("core.js"));
         Path source = Files.writeString(

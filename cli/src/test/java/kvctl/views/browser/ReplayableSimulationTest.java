@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests the cluster of the in-browser simulation on the JVM. */
 @Tag("ci")
 final class ReplayableSimulationTest {
-    private static final int SEEDS = Integer.getInteger("kvctl.seeds", TestSet.IS_SOAK ? 10 : 3);
+    private static final int SEEDS = Integer.getInteger("kvctl.seeds", TestSet.IS_SOAK ? 10 : 2);
 
     private static void advanceTicks(ReplayableSimulation simulation, int ticks) {
         for (int i = 0; i < ticks; i++) {

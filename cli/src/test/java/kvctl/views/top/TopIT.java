@@ -16,6 +16,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
@@ -173,6 +174,7 @@ final class TopIT {
      */
     @Test
     @Order(9)
+    @Tag("soak")
     void keyBindingsWorkWithNoexecDirectories() throws Exception {
         Process probe = new ProcessBuilder("unshare", "--mount", "true").start();
         assumeThat(probe.waitFor()).as("permission to mount").isZero();

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import kvctl.TestSet;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.HashRing;
@@ -26,7 +27,7 @@ final class RingPlacementTest {
     private static final Placement RING = new Placement(Placement.DEFAULT_VNODES);
 
     static LongStream seeds() {
-        return LongStream.rangeClosed(1, 40);
+        return LongStream.rangeClosed(1, TestSet.IS_SOAK ? 40 : 8);
     }
 
     private static ControllerFixture randomController(Random random) {

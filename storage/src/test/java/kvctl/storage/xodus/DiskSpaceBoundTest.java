@@ -284,7 +284,7 @@ class DiskSpaceBoundTest extends DiskFixture {
     }
 
     static LongStream seeds() {
-        return SeedRange.fromProperties(System.getProperties(), TestSet.IS_SOAK ? 6 : 3)
+        return SeedRange.fromProperties(System.getProperties(), TestSet.IS_SOAK ? 6 : 1)
                 .seeds();
     }
 

@@ -137,6 +137,7 @@ final class CertsCommandTest {
     }
 
     @Test
+    @Tag("soak")
     void renewalUsesTopologyDirectoriesAndAddsNoDataToken() throws IOException {
         Path secrets = temp.resolve("secrets");
         runCerts(0, "--days", "10", "--out", secrets.toString());
@@ -180,6 +181,7 @@ final class CertsCommandTest {
     }
 
     @Test
+    @Tag("soak")
     void certificatesCoverTheNamesInTheTopologyAndTheNodesAddedSince() throws IOException {
         Path file = temp.resolve("t.yaml");
         Path secrets = temp.resolve("secrets");

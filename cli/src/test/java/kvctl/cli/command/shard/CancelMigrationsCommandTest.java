@@ -255,7 +255,7 @@ class CancelMigrationsCommandTest {
     }
 
     static LongStream seeds() {
-        return SeedRange.fromProperties(System.getProperties(), TestSet.IS_SHORT ? 6 : TestSet.IS_SOAK ? 400 : 60)
+        return SeedRange.fromProperties(System.getProperties(), TestSet.IS_SOAK ? 400 : 10)
                 .seeds();
     }
 

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.Test;
  * Tests that the fault schedule of a seed that fails because of an injected bug is shrunk to the faults that are needed
  * to trigger that bug.
  */
+@Tag("soak")
 class ScheduleShrinkerTest {
     private static final Path ROOT = Path.of("..", "..");
     private static final int SEEDS = 40;
@@ -24,7 +25,6 @@ class ScheduleShrinkerTest {
      * Uses a mutant that does not sync its commits. Such a commit is lost only when its process dies, so the shrunk
      * schedule must contain a fault that kills a process.
      */
-    @Tag("ci")
     @Test
     void shrunkScheduleContainsOnlyFaultsNeededToTriggerBug() throws Exception {
         Mutant mutant = Mutant.loadAll().stream()

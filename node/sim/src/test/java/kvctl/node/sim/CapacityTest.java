@@ -51,6 +51,7 @@ class CapacityTest {
 
     /** Balancing hands the load to a node whose links were measured while it was idle. */
     @Test
+    @Tag("soak")
     void M18_balancingDoesNotMakeAUselessTakeoverSeemSuccessful() {
         assertThat(ClusterSimulationRun.run(1_201_400).violation()).isNull();
     }
@@ -82,7 +83,7 @@ class CapacityTest {
     /** In the last case, the follower is so far from all its peers that it counts as slow. */
     @ParameterizedTest
     @ValueSource(longs = {509, 2216, 2464, 702})
-    @Tag("ci")
+    @Tag("soak")
     void A14_distantFollowerNeedsNoSnapshotAfterManySmallWrites(long seed) {
         runGenerated(seed);
     }

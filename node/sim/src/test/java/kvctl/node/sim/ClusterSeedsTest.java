@@ -96,7 +96,7 @@ class ClusterSeedsTest {
     void M13_M14_automaticPlacementDoesNoHarmAndSettles() {
         ClusterSize zones = new ClusterSize(0, 0, Placement.BALANCED, true);
         FaultCoverage coverage = new FaultCoverage();
-        int seedCount = TestSet.IS_SOAK ? SEEDS : TestSet.IS_SHORT ? 12 : ZONE_SEEDS;
+        int seedCount = TestSet.IS_SOAK ? SEEDS : 12;
         List<SeedResult> outcomes = SeedRange.fromProperties(System.getProperties(), seedCount)
                 .seeds()
                 .mapToObj(seed -> ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, zones), coverage))

@@ -12,6 +12,7 @@ import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import kvctl.TestSet;
 import kvctl.client.KvClient;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
@@ -153,9 +154,10 @@ public final class JobsUnderLoadTest {
     private long peakDiskBytes;
 
     static List<Case> pairs() {
-        return PairwiseCases.generate(Case.class).stream()
+        List<Case> all = PairwiseCases.generate(Case.class).stream()
                 .filter(Case::isModelled)
                 .toList();
+        return TestSet.sample(all, 3);
     }
 
     /** Returns the other combinations of a job, a load and a fault. */
@@ -194,8 +196,8 @@ public final class JobsUnderLoadTest {
     static List<EndlessCase> endlessCases() {
         Stream<Enum<?>> withoutReceiver = Stream.of(Job.BACKUP, Job.VERIFICATION, Job.EXPIRY);
         Stream<Kind> reads = Stream.of(Kind.values()).filter(kind -> !kind.isWrite());
-        return PairwiseCases.generate(
-                EndlessCase.class, Stream.concat(withoutReceiver, reads).toArray(Enum<?>[]::new));
+        Enum<?>[] excluded = Stream.concat(withoutReceiver, reads).toArray(Enum<?>[]::new);
+        return TestSet.sample(PairwiseCases.generate(EndlessCase.class, excluded), 6);
     }
 
     @ParameterizedTest
