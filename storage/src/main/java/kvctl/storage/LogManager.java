@@ -126,13 +126,17 @@ final class LogManager {
     }
 
     /**
-     * Writes the commit indexes to the WAL, appends an empty batch that proves the last batch durable, and records the
-     * WAL's durable position. Periodic maintenance calls this, so that it also happens when nothing is being appended.
+     * Writes the commit indexes to the WAL, or else an empty batch, and records the WAL's durable position. Either batch
+     * proves the previous one durable, so the event loop waits for one sync at most. Periodic maintenance calls this, so
+     * that it also happens when nothing is being appended.
      */
     void persistCommitIndexesAndWalEnd() {
+        long previousEnd = wal.durablePosition();
         groups.forEach(this::recordCommitIndex);
         flush();
-        wal.appendDurabilityMarker();
+        if (wal.durablePosition() == previousEnd) {
+            wal.appendDurabilityMarker();
+        }
         recordSyncedWalPosition();
     }
 

@@ -107,6 +107,25 @@ class MemoryDiskTest {
     }
 
     @Test
+    void maintenanceSyncsAtMostOnceOnTheEventLoop() {
+        Storage storage = Storage.openSimulated(disk, DELHI_IDENTITY, 1, StorageConfig.DEFAULT);
+        storage.save(updateWithEntries(1, entries(1, 3, 1)));
+        applyRowWrite(storage, 1, 3, 1, "v3");
+        List<Long> syncCounts = new ArrayList<>();
+        for (int i = 0; i < 3; i++) {
+            long before = disk.syncCount();
+            storage.runMaintenance(i);
+            syncCounts.add(disk.syncCount() - before);
+        }
+        assertThat(syncCounts).as("the commit index, an empty batch, nothing").containsExactly(1L, 1L, 0L);
+        disk.crash(0);
+        assertThat(Storage.openSimulated(disk, DELHI_IDENTITY, 1, StorageConfig.DEFAULT)
+                        .loadRaftState(1)
+                        .commitIndex())
+                .isEqualTo(3);
+    }
+
+    @Test
     void D10_tornWriteIsDiscardedWithoutLosingEarlierData() {
         for (int seed = 0; seed < 50; seed++) {
             MemoryDisk testDisk = new MemoryDisk();
