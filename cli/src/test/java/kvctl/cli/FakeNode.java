@@ -20,6 +20,7 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import kvctl.cluster.view.ClusterState;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.kv.command.TxnCommand;
@@ -63,7 +64,9 @@ public final class FakeNode implements AutoCloseable {
         /** Receives writes but never applies them or responds. */
         UNRESPONSIVE,
         /** Waits for its disk, and so responds only to the handshake and to requests about faults. */
-        STALLED
+        STALLED,
+        /** Ignores the status requests whose time limit is at most the default for a status poll. */
+        SLOW_STATUS
     }
 
     private final ServerSocket server;
@@ -206,6 +209,11 @@ public final class FakeNode implements AutoCloseable {
         }
         Frame.Ask ask = (Frame.Ask) frame;
         if (mode == ResponseMode.STALLED && !(ask.request() instanceof Request.OfFaults)) {
+            return null;
+        }
+        if (mode == ResponseMode.SLOW_STATUS
+                && ask.request() instanceof Request.GetStatus
+                && ask.timeLeftMs() <= ClusterState.NODE_TIMEOUT_MS) {
             return null;
         }
         Response response = handleRequest(ask.request());

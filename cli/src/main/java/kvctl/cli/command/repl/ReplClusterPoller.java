@@ -1,5 +1,6 @@
 package kvctl.cli.command.repl;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -33,10 +34,12 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
     static final String MIGRATION_NOTICE_PREFIX = "configuration ";
 
     private static final long POLL_INTERVAL_MS = 700;
-    private static final long REQUEST_TIMEOUT_MS = 600;
 
     /** The time that a node gets before it is reported, because its status may be queued behind several slow disk syncs. */
     private static final long SLOW_NODE_TIMEOUT_MS = 3_000;
+
+    /** Fetching a view takes up to four requests in sequence. */
+    private static final long MAX_FETCH_MS = 4 * SLOW_NODE_TIMEOUT_MS;
 
     private static final long KEY_CACHE_TTL_MS = 1_000;
     private static final long KEY_LOOKUP_TIMEOUT_MS = 500;
@@ -176,7 +179,7 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
         } catch (UserException e) {
             target = null;
         }
-        if (loop.connect(target, REQUEST_TIMEOUT_MS)) {
+        if (loop.connect(target, ClusterState.NODE_TIMEOUT_MS)) {
             connectionLost = false;
             latest = new PollResult(null, null, null, 0);
         }
@@ -188,12 +191,18 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
     private PollResult fetch(Target target, @Nullable ClusterState before) {
         ClusterDiagnoser diagnoser = ClusterDiagnoser.of(target.dir());
         ShardMap known = before == null ? null : before.map();
-        ClusterState view = awaitOrNull(diagnoser.fetchView(loop.client(), known, ClusterState.NODE_TIMEOUT_MS));
+        ClusterState view = fetchView(diagnoser, known, ClusterState.NODE_TIMEOUT_MS);
         if (view != null && before != null && hasNewlySlowNode(diagnoser, before, view)) {
-            view = awaitOrNull(diagnoser.fetchView(loop.client(), known, SLOW_NODE_TIMEOUT_MS));
+            view = fetchView(diagnoser, known, SLOW_NODE_TIMEOUT_MS);
         }
         Diagnosis diagnosis = view == null ? null : awaitOrNull(diagnoser.diagnose(loop.client(), view));
         return new PollResult(target.name(), diagnosis == null ? null : view, diagnosis, System.nanoTime());
+    }
+
+    private @Nullable ClusterState fetchView(ClusterDiagnoser diagnoser, @Nullable ShardMap known, long timeoutMs) {
+        KvClient client = loop.client();
+        client.setRequestTimeout(Duration.ofMillis(timeoutMs)); // It also limits a request that has its own timeout.
+        return awaitOrNull(diagnoser.fetchView(client, known, timeoutMs));
     }
 
     /** Returns whether a node has missed this poll's timeout after responding to the previous poll, and is not paused. */
@@ -207,7 +216,7 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
 
     private static <T> @Nullable T awaitOrNull(CompletableFuture<T> future) {
         try {
-            return future.get(3 * REQUEST_TIMEOUT_MS + SLOW_NODE_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+            return future.get(MAX_FETCH_MS, TimeUnit.MILLISECONDS);
         } catch (ExecutionException | CompletionException | TimeoutException e) {
             return null;
         } catch (InterruptedException e) {

@@ -488,6 +488,15 @@ final class ReplTest {
     }
 
     @Test
+    void nodeThatMissesOnePollGetsMoreTimeBeforeItIsReported() {
+        try (ReplClusterPoller poller = startPoller()) {
+            node.setResponseMode(FakeNode.ResponseMode.SLOW_STATUS);
+            poller.refresh(60_000);
+            assertThat(renderPrompt(poller, 0)).isEqualTo("demo> ");
+        }
+    }
+
+    @Test
     void leaderChangesProduceNotices() {
         List<String> notices = new CopyOnWriteArrayList<>();
         try (ReplClusterPoller poller =
