@@ -80,7 +80,7 @@ final class AdviceIT {
             """;
 
     /** CI runs only the first situations, because each one leaves the cluster to the next. */
-    private static final int CI_SITUATIONS = 12;
+    private static final int CI_SITUATIONS = 30;
 
     /** The values that a user would put in place of the placeholders. {@code FILE} is a new file in each situation. */
     private static final Map<String, String> PLACEHOLDERS = Map.of(
