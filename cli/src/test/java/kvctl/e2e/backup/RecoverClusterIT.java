@@ -191,6 +191,7 @@ final class RecoverClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void corruptCopyIsSkippedButDataOfANewerReleaseIsNot() throws Exception {
         startCluster("nodes: 2, groups: { g1: [n1, n2] }");
         String value = "0123456789".repeat(50_000);

@@ -142,6 +142,7 @@ final class LinearizabilityCheckIT {
     }
 
     @Test
+    @Tag("soak")
     void nemesisInjectsEveryRequestedKindAndHealsWhenStopped() throws Exception {
         KvctlRunner.CommandResult result = BackgroundCheck.runUntilAllInjected(
                 kvctl,

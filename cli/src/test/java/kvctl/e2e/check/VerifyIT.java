@@ -107,6 +107,7 @@ final class VerifyIT {
     }
 
     @Test
+    @Tag("soak")
     void verifyCaseFailsOnTimeoutAndStillHealsItsFaults() throws Exception {
         KvctlRunner.CommandResult result;
         try (Debugger verify = Debugger.launch(kvctl, "verify", "ReElection", "--seed", "5", "--patience", "0.6")) {

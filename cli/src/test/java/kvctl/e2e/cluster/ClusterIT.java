@@ -252,6 +252,7 @@ final class ClusterIT {
     }
 
     @Test
+    @Tag("soak")
     void nodesCanBeKilledPausedAndStartedIndividually() throws Exception {
         setKvctlRunner(SharedCluster.acquire());
         kvctl.run("put", "k", "v").assertSuccess();

@@ -36,8 +36,8 @@ final class JobsUnderLoadIT {
     private static final int HOSTS = 4;
     private static final long CASE_TIMEOUT_S = 300;
 
-    /** The cases that run in CI. Each covers a different way in which a job or its clients have stalled. */
-    private static final List<String> SAMPLE = List.of("NEW_REPLICA/OVERWRITES", "STUCK_MIGRATION/INSERTS");
+    /** The case that runs in CI. */
+    private static final String SAMPLE = "NEW_REPLICA/OVERWRITES";
 
     /** The cases that may take over twice as long as with the previous release, with the reason. */
     private static final Map<String, String> SLOWER_CASES = Map.of(
@@ -73,7 +73,7 @@ final class JobsUnderLoadIT {
 
     static Stream<LoadCase> sample() {
         return System.getProperty("kvctl.cases") == null
-                ? allPairs().filter(test -> SAMPLE.contains(test.name()))
+                ? allPairs().filter(test -> test.name().equals(SAMPLE))
                 : allPairs();
     }
 

@@ -15,6 +15,7 @@ import kvctl.e2e.KvctlRunner;
 import kvctl.program.process.ForkingNode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -74,6 +75,7 @@ final class ProgramProcessesIT {
     }
 
     @Test
+    @Tag("soak")
     void clusterCommandsReachAllProcessesOfOneNode() throws Exception {
         kvctl.startCluster("--program", program, "--nodes", "2");
         List<ProcessRef> first = awaitProcesses("n1");

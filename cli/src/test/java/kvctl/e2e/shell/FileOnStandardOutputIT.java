@@ -13,6 +13,7 @@ import kvctl.e2e.SharedCluster;
 import kvctl.e2e.shell.EveryFileArgumentTest.Output;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
@@ -55,6 +56,7 @@ final class FileOnStandardOutputIT {
 
     @ParameterizedTest
     @CsvSource({"/dev/fd/1, >out", "/proc/self/fd/1, | cat >out", "link, | cat >out", "out, >out"})
+    @Tag("soak")
     void everyNameOfStandardOutputIsRecognized(String file, String redirection) throws Exception {
         CommandResult result = run("\"$KVCTL\" check history.json --report " + file + " " + redirection);
 

@@ -86,6 +86,7 @@ final class ReportPageIT {
     }
 
     @Test
+    @Tag("soak")
     void rendersReportOfMaximumSize() throws Exception {
         SyntheticCheckRun run = SyntheticCheckRun.generate(true, 4_000, 400);
         List<Operation> operations = new ArrayList<>(run.history().operations());
