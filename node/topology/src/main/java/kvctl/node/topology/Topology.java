@@ -319,6 +319,9 @@ public record Topology(
                     "-XX:Tier4MinInvocationThreshold=24000",
                     "-XX:Tier4CompileThreshold=600000",
                     "-XX:Tier4BackEdgeThreshold=1600000",
+                    // AES and GHASH use the CPU's instructions only in code from C2, so TLS must not wait that long.
+                    "-XX:CompileCommand=quiet",
+                    "-XX:CompileCommand=CompileThresholdScaling,com.sun.crypto.provider.*::*,0.01",
                     "-XX:-UsePerfData",
                     "-XX:+ExitOnOutOfMemoryError",
                     "-Djava.awt.headless=true");
