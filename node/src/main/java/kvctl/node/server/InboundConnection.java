@@ -11,6 +11,7 @@ import kvctl.node.auth.AccessPolicy;
 import kvctl.node.fault.PartitionFilter;
 import kvctl.node.flow.PendingRequest;
 import kvctl.node.loop.MonotonicClock;
+import kvctl.node.memory.MemoryBudget;
 import kvctl.node.memory.MemoryReservation;
 import kvctl.node.net.FrameDecoder;
 import kvctl.node.net.OutboundQueue;
@@ -378,13 +379,21 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
             }
             int before = responseBuffer.size();
             FrameCodec.write(responseBuffer, new Frame.Answer(pending.correlationId(), response));
-            server.addBufferedResponseBytes(responseBuffer.size() - before);
+            if (responseBuffer.size() - before > MemoryBudget.MAX_SMALL_BYTES) {
+                // The client can decode a large response while the node produces the next, and the buffer stays small.
+                out.writeDirectlyIfPossible(channel, responseBuffer);
+                responseBuffer = OutboundQueue.resetBuffer(responseBuffer);
+            } else {
+                server.addBufferedResponseBytes(responseBuffer.size() - before);
+            }
         }
     }
 
     /** Writes the responses that were buffered during this iteration of the main loop. */
     private void flush() {
-        out.writeDirectlyIfPossible(channel, responseBuffer);
+        if (responseBuffer.size() > 0) {
+            out.writeDirectlyIfPossible(channel, responseBuffer);
+        }
         server.responseBuffers().release(responseBuffer);
         responseBuffer = null;
     }

@@ -9,7 +9,7 @@ import kvctl.protocol.BytesWriter;
  */
 final class ResponseBufferPool {
     private static final int INITIAL_BUFFER_BYTES = 256;
-    private static final int MAX_BUFFER_BYTES = 64 << 10;
+    private static final int MAX_BUFFER_BYTES = 256 << 10;
     private static final int MAX_POOLED_BYTES = 1 << 20;
 
     private final ArrayDeque<BytesWriter> free = new ArrayDeque<>();
