@@ -127,6 +127,10 @@ final class ScanPageReader implements RowVisitor {
         return !isPastEnd(key) && !isFull();
     }
 
+    int remainingRows() {
+        return bounds.maxRows - count;
+    }
+
     private boolean isFull() {
         return count == bounds.maxRows
                 || bytes >= bounds.maxBytes

@@ -8,6 +8,14 @@ public interface RowCursor {
     /** Moves to the next row, and returns false if there is none. */
     boolean advance();
 
+    /**
+     * Returns a lower bound on the key of the next row, as far as it is known without the disk. The bound may be empty.
+     * Afterwards the cursor has no current row until {@link #advance} is called.
+     */
+    default byte[] peekLowerBound() {
+        return new byte[0];
+    }
+
     byte[] key();
 
     /** Reads the value of the current row, which must not be deleted. */

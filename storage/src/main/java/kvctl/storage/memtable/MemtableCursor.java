@@ -18,6 +18,8 @@ final class MemtableCursor implements RowCursor {
     private int change = RowMap.NO_ROW;
 
     private boolean hasOlderRow;
+    private boolean isChangeConsumed = true;
+    private boolean isOlderRowConsumed = true;
 
     /** Negative if the current row is a change, positive if it is an older row, and 0 if a change hides an older row. */
     private int order;
@@ -52,10 +54,8 @@ final class MemtableCursor implements RowCursor {
 
     @Override
     public boolean advance() {
-        if (order <= 0) {
-            change = findNextChange();
-        }
-        if (order >= 0) {
+        loadNextChange();
+        if (isOlderRowConsumed) {
             hasOlderRow = older.advance();
         }
         if (change == RowMap.NO_ROW && !hasOlderRow) {
@@ -63,7 +63,26 @@ final class MemtableCursor implements RowCursor {
         }
         order = change == RowMap.NO_ROW ? 1 : hasOlderRow ? rows.compareKeyTo(change, older.key()) : -1;
         key = order < 0 ? rows.key(change) : older.key();
+        isChangeConsumed = order <= 0;
+        isOlderRowConsumed = order >= 0;
         return true;
+    }
+
+    @Override
+    public byte[] peekLowerBound() {
+        if (!isOlderRowConsumed) {
+            return new byte[0]; // The next advance needs no disk.
+        }
+        loadNextChange();
+        byte[] bound = older.peekLowerBound();
+        return change != RowMap.NO_ROW && rows.compareKeyTo(change, bound) < 0 ? rows.key(change) : bound;
+    }
+
+    private void loadNextChange() {
+        if (isChangeConsumed) {
+            change = findNextChange();
+            isChangeConsumed = false;
+        }
     }
 
     @Override

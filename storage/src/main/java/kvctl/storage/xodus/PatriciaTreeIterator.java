@@ -38,23 +38,55 @@ final class PatriciaTreeIterator {
 
     /** Moves to the next node, and returns false if there is none. */
     boolean advance() {
+        long address = findNextAddress();
+        if (address == PatriciaNode.NO_ADDRESS) {
+            return false;
+        }
+        int prefixLength = appendNextLabel();
+        if (!path.isEmpty()) {
+            path.element().nextChild++;
+        }
+        unvisitedRoot = PatriciaNode.NO_ADDRESS;
+        enter(address, prefixLength);
+        return true;
+    }
+
+    /** Returns whether there is a next node that can be read without the disk. The current node is lost. */
+    boolean isNextNodeCached() {
+        long address = findNextAddress();
+        return address != PatriciaNode.NO_ADDRESS && reader.isRecordCached(address);
+    }
+
+    /** Returns the part of the next node's key that its ancestors determine. Must follow {@link #isNextNodeCached}. */
+    byte[] nextKeyPrefix() {
+        return Arrays.copyOf(key, appendNextLabel());
+    }
+
+    /** Shortens the path to the parent of the next node, and returns the address of that node if there is one. */
+    private long findNextAddress() {
         if (unvisitedRoot >= minAddress) {
-            enter(unvisitedRoot, 0);
-            unvisitedRoot = PatriciaNode.NO_ADDRESS;
-            return true;
+            return unvisitedRoot;
         }
         for (Level level = path.peek(); level != null; level = path.peek()) {
-            while (level.nextChild < level.node.childCount()) {
-                int index = level.nextChild++;
-                if (level.node.childAddressAt(index) >= minAddress) {
-                    key[level.keyLength] = level.node.labelAt(index);
-                    enter(level.node.childAddressAt(index), level.keyLength + 1);
-                    return true;
+            for (; level.nextChild < level.node.childCount(); level.nextChild++) {
+                long address = level.node.childAddressAt(level.nextChild);
+                if (address >= minAddress) {
+                    return address;
                 }
             }
             path.pop();
         }
-        return false;
+        return PatriciaNode.NO_ADDRESS;
+    }
+
+    /** Extends the key of the next node's parent by that node's label, and returns the new length. */
+    private int appendNextLabel() {
+        Level parent = path.peek();
+        if (parent == null) {
+            return 0;
+        }
+        key[parent.keyLength] = parent.node.labelAt(parent.nextChild);
+        return parent.keyLength + 1;
     }
 
     /**
@@ -62,16 +94,24 @@ final class PatriciaTreeIterator {
      */
     boolean seek(byte[] from) {
         while (advance()) {
-            Level level = path.element();
-            int length = Math.min(level.keyLength, from.length);
-            int order = Arrays.compareUnsigned(key, 0, length, from, 0, length);
-            if (order > 0 || order == 0 && length == from.length) {
+            if (!skipKeysBefore(from)) {
                 return true;
             }
-            int index = order < 0 ? level.node.childCount() : level.node.indexOf(from[length]);
-            level.nextChild = index < 0 ? ~index : index;
         }
         return false;
+    }
+
+    /** Returns whether the current node is before {@code from}, and skips those of its subtrees that are so too. */
+    boolean skipKeysBefore(byte[] from) {
+        Level level = path.element();
+        int length = Math.min(level.keyLength, from.length);
+        int order = Arrays.compareUnsigned(key, 0, length, from, 0, length);
+        if (order > 0 || order == 0 && length == from.length) {
+            return false;
+        }
+        int index = order < 0 ? level.node.childCount() : level.node.indexOf(from[length]);
+        level.nextChild = index < 0 ? ~index : index;
+        return true;
     }
 
     PatriciaNode node() {

@@ -14,6 +14,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import jetbrains.exodus.ArrayByteIterable;
 import jetbrains.exodus.ByteIterable;
@@ -67,6 +68,7 @@ public final class XodusEngine implements StorageEngine {
     private final TreeRootEnvironment env;
     private final XodusCleaner cleaner;
     private final Executor worker;
+    private final Function<ExodusException, RuntimeException> errorTranslator;
 
     /** The lock for all writes. It is fair, so that the cleaner cannot starve a flush that runs on the event loop. */
     private final ReentrantLock writeLock = new ReentrantLock(true);
@@ -92,6 +94,7 @@ public final class XodusEngine implements StorageEngine {
     public XodusEngine(Path dir, StorageConfig config, XodusLogFiles files, Executor worker) {
         this.files = files;
         this.worker = worker;
+        this.errorTranslator = e -> toCorruptionError(Path.of(files.getLocation()), e);
         if (Files.exists(dir.resolve("exodus.properties"))) {
             throw new StorageException(
                     dir.resolve("exodus.properties") + " would override the settings of this store; remove it");
@@ -121,7 +124,7 @@ public final class XodusEngine implements StorageEngine {
         try {
             return action.get();
         } catch (ExodusException e) {
-            throw toCorruptionError(Path.of(files.getLocation()), e);
+            throw errorTranslator.apply(e);
         }
     }
 
@@ -471,7 +474,7 @@ public final class XodusEngine implements StorageEngine {
 
         RowCursor openCursor(byte[] from) {
             if (rootAddress != PatriciaNode.NO_ADDRESS) {
-                return new PatriciaCursor(rootAddress, from);
+                return new PatriciaCursor(reader, rootAddress, from, errorTranslator);
             }
             return new EntryCursor(from, store == null ? EntryCursor.NO_ROWS : this::findNextInBTree);
         }
@@ -486,45 +489,6 @@ public final class XodusEngine implements StorageEngine {
                     return isFound ? Map.entry(toByteArray(cursor.getKey()), toByteArray(cursor.getValue())) : null;
                 }
             });
-        }
-    }
-
-    /** Replaces Xodus's cursor, which reads the value of every node that it passes, however large. */
-    private final class PatriciaCursor implements RowCursor {
-        private final PatriciaTreeIterator nodes;
-        private final byte[] from;
-        private byte @Nullable [] key;
-
-        PatriciaCursor(long rootAddress, byte[] from) {
-            this.nodes = new PatriciaTreeIterator(reader, rootAddress, 0);
-            this.from = from;
-        }
-
-        @Override
-        public boolean advance() {
-            return translateErrors(() -> {
-                boolean isFound = key == null ? nodes.seek(from) : nodes.advance();
-                while (isFound && nodes.node().valueLength() < 0) {
-                    isFound = nodes.advance();
-                }
-                key = isFound ? nodes.key() : from;
-                return isFound;
-            });
-        }
-
-        @Override
-        public byte[] key() {
-            return key;
-        }
-
-        @Override
-        public byte[] value() {
-            return translateErrors(() -> nodes.node().readValue(reader));
-        }
-
-        @Override
-        public int valueLength() {
-            return nodes.node().valueLength();
         }
     }
 

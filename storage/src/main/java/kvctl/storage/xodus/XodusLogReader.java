@@ -1,5 +1,8 @@
 package kvctl.storage.xodus;
 
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
 import java.util.Arrays;
 import jetbrains.exodus.ExodusException;
 import jetbrains.exodus.log.Log;
@@ -35,6 +38,8 @@ final class XodusLogReader {
 
     private static final long NO_PAGE = -1;
 
+    private static final VarHandle LONG = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
+
     private final Log log;
     private final XodusLogFiles files;
     private final @Nullable InnerNodeCache innerNodes;
@@ -49,6 +54,9 @@ final class XodusLogReader {
     private final long[] pageAddresses;
     private byte @Nullable [] readAheadBuffer;
     private long waitNs;
+
+    /** The length of the last leaf, which predicts whether the next one continues on a second page. */
+    private long lastLeafBytes;
 
     /**
      * The array that holds the addresses from {@link #windowStart} to {@link #windowEnd}: a page or a cached record.
@@ -109,6 +117,7 @@ final class XodusLogReader {
         }
         recordEnd = position + dataLength;
         long length = recordEnd - address;
+        lastLeafBytes = PatriciaNode.isInnerNodeType(type) ? lastLeafBytes : length;
         boolean isSmallInnerNode = PatriciaNode.isInnerNodeType(type) && length <= InnerNodeCache.MAX_RECORD_BYTES;
         if (innerNodes != null && isUncached && isSmallInnerNode) {
             innerNodes.add(address, copyRecord(address, length));
@@ -210,8 +219,13 @@ final class XodusLogReader {
         return (int) length;
     }
 
-    /** Reads an unsigned big-endian number. */
+    /** Reads an unsigned big-endian number of one to eight bytes. */
     long readUnsigned(int byteCount) {
+        int offset = loadWindow();
+        if (position + byteCount <= windowEnd && offset + Long.BYTES <= window.length) {
+            position += byteCount;
+            return (long) LONG.get(window, offset) >>> (Long.SIZE - Byte.SIZE * byteCount);
+        }
         long result = 0;
         for (int i = 0; i < byteCount; i++) {
             result = result << 8 | readByte();
@@ -267,7 +281,11 @@ final class XodusLogReader {
                 && hasPage(address - PAGE_BYTES)
                 && hasPage(address - 2L * PAGE_BYTES)
                 && hasPage(address - 3L * PAGE_BYTES)) {
-            readAhead(address);
+            readAhead(address, READ_AHEAD_PAGES);
+        } else if (!hasPage(address)
+                && lastLeafBytes < PAGE_BYTES
+                && position + lastLeafBytes > address + PAGE_BYTES) {
+            readAhead(address, 2);
         }
         if (!hasPage(address)) {
             if (readPages(address, takeSlot(address), 0, PAGE_BYTES) == 0) {
@@ -278,11 +296,11 @@ final class XodusLogReader {
         return pages[slotOf(address)];
     }
 
-    private void readAhead(long address) {
+    private void readAhead(long address, int pageCount) {
         if (readAheadBuffer == null) {
             readAheadBuffer = new byte[READ_AHEAD_PAGES * PAGE_BYTES];
         }
-        int count = readPages(address, readAheadBuffer, 0, readAheadBuffer.length);
+        int count = readPages(address, readAheadBuffer, 0, pageCount * PAGE_BYTES);
         for (int offset = 0; offset < count; offset += PAGE_BYTES) {
             System.arraycopy(readAheadBuffer, offset, takeSlot(address + offset), 0, PAGE_BYTES);
             pageAddresses[slotOf(address + offset)] = address + offset;
@@ -290,7 +308,7 @@ final class XodusLogReader {
     }
 
     private int slotOf(long address) {
-        return (int) (address / PAGE_BYTES % pages.length);
+        return (int) (address / PAGE_BYTES & Integer.MAX_VALUE) % pages.length;
     }
 
     private boolean hasPage(long address) {

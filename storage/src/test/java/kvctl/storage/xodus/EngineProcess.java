@@ -9,6 +9,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.Deque;
 import java.util.Iterator;
@@ -218,6 +219,8 @@ final class EngineProcess {
                     current().rows(table).tailMap(key, true).keySet().iterator();
             for (int row = 0; row < 3; row++) {
                 String next = expected.hasNext() ? expected.next() : null;
+                byte[] bound = (i + row) % 2 == 0 ? cursor.peekLowerBound() : new byte[0];
+                check(next == null || Arrays.compareUnsigned(bound, encodeKey(next)) <= 0, "a bound", table, key);
                 check(Objects.equals(cursor.advance() ? decodeKey(cursor.key()) : null, next), "a scan", table, key);
                 if (next == null) {
                     break;
