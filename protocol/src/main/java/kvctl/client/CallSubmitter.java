@@ -35,6 +35,9 @@ final class CallSubmitter {
     final SharedDeadline sharedDeadline;
     volatile long requestTimeoutMs;
 
+    /** The time until which {@link ScanMerger} spreads the pages of this view's scans over the replicas. */
+    volatile long spreadsScansUntilMs = Long.MIN_VALUE;
+
     private final AtomicInteger pendingCalls;
     private final boolean zeroCopy;
 

@@ -26,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The pages of a long scan grow, so that small rows do not cost a round trip for every hundred kilobytes.
  *
+ * <p>While a leader reports that it is busy, the pages come from all replicas in turn. They are linearizable there too.
+ *
  * <p>Only one operation may be pending. Its pages arrive on the client's thread, or on the caller's if their future is
  * already complete, so the methods that buffer them are synchronized.
  */
@@ -42,6 +44,9 @@ final class ScanMerger {
 
     /** A first page exceeds its expected share by this many standard deviations, so that it rarely needs a second. */
     private static final double MARGIN_DEVIATIONS = 1.5;
+
+    /** The time for which one page of a busy leader spreads the client's scans over the replicas. */
+    private static final long SPREAD_MS = 1_000;
 
     private static final Comparator<byte[]> KEY_ORDER = Arrays::compareUnsigned;
 
@@ -150,8 +155,7 @@ final class ScanMerger {
         int[] owners = map.shardGroups();
         int onlyShardId = selectedShardId >= 0 ? selectedShardId : Shards.forPrefix(prefix, owners.length);
         Reads reads = client.calls.reads;
-        boolean canMerge = !map.isOfPrograms()
-                && (reads == null || reads.level() == Freshness.Level.LINEARIZABLE && !reads.allowsFollowerReads());
+        boolean canMerge = !map.isOfPrograms() && (reads == null || reads.level() == Freshness.Level.LINEARIZABLE);
         Map<Integer, Cursor> cursorByGroup = new TreeMap<>();
         cursors = new ArrayList<>();
         for (int shardId = 0; shardId < owners.length; shardId++) {
@@ -251,6 +255,12 @@ final class ScanMerger {
         Call.Builder builder = new Call.Builder("scan", tag -> request);
         builder.shardId = cursor.shardIds.get(0);
         builder.reads = client.calls.reads;
+        if (builder.reads != null && builder.reads.allowsFollowerReads()) {
+            client.calls.applyReadOptions(builder);
+        } else if (client.calls.transport.nowMs() < client.calls.spreadsScansUntilMs) {
+            builder.isRead = true;
+            builder.reads = Reads.LINEARIZABLE.from(Reads.EACH);
+        }
         return client.calls.startCallIfDecodable(request, builder);
     }
 
@@ -268,6 +278,9 @@ final class ScanMerger {
     }
 
     private synchronized void bufferMergedPage(Cursor cursor, Response.MergedPage page) {
+        if (page.isLeaderBusy()) {
+            client.calls.spreadsScansUntilMs = client.calls.transport.nowMs() + SPREAD_MS;
+        }
         if (page.shardVersions().contains(Response.MergedPage.NOT_SERVED)) {
             List<Integer> served = new ArrayList<>();
             List<Integer> migrated = new ArrayList<>();

@@ -23,7 +23,9 @@ public enum Feature {
     /** The fault {@link Fault.DropReplies}. */
     DROPPED_REPLIES(16),
     /** {@link Response.Duplicate}, and the marks of all log entries that changed nothing. */
-    WRITE_OUTCOMES(16);
+    WRITE_OUTCOMES(16),
+    /** Merged scans on followers, and {@link Response.MergedPage#isLeaderBusy}. */
+    FOLLOWER_SCANS(16);
 
     private final int version;
 

@@ -59,6 +59,10 @@ final class ResponseCodec {
     private static final Response.Code[] CODES = Response.Code.values();
     private static final Freshness.Level[] LEVELS = Freshness.Level.values();
 
+    // The flags of a merged page.
+    private static final int PAGE_HAS_TTLS = 1;
+    private static final int PAGE_OF_BUSY_LEADER = 2;
+
     private ResponseCodec() {}
 
     static void write(BytesWriter out, Response response) {
@@ -295,7 +299,7 @@ final class ResponseCodec {
     private static void writeMergedPage(BytesWriter out, Response.MergedPage page) {
         boolean withTtls = Response.Row.anyEnds(page.rows());
         out.u8(MERGED_PAGE);
-        out.bool(withTtls);
+        out.u8((withTtls ? PAGE_HAS_TTLS : 0) | (page.isLeaderBusy() ? PAGE_OF_BUSY_LEADER : 0));
         writeRows(out, page.rows(), withTtls);
         out.bytes(page.next());
         out.writeList(page.shardVersions(), (writer, version) -> writer.varint(version + 1));
@@ -304,12 +308,17 @@ final class ResponseCodec {
     }
 
     private static Response.MergedPage readMergedPage(BytesReader in) throws ProtocolException {
+        int flags = in.u8();
+        if (flags > (PAGE_HAS_TTLS | PAGE_OF_BUSY_LEADER)) {
+            throw new ProtocolException("unknown flags of a merged page: " + flags);
+        }
         return new Response.MergedPage(
-                readRows(in, in.bool()),
+                readRows(in, (flags & PAGE_HAS_TTLS) != 0),
                 in.bytes(),
                 in.readList(1, Request.MergedScan.MAX_SHARDS, reader -> reader.varint() - 1),
                 in.varintAsInt(),
-                in.varint());
+                in.varint(),
+                (flags & PAGE_OF_BUSY_LEADER) != 0);
     }
 
     static void writeRows(BytesWriter out, List<Response.Row> rows, boolean withTtls) {

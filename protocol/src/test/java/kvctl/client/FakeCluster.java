@@ -50,6 +50,7 @@ class FakeCluster {
     volatile boolean deduplicationDisabled;
 
     boolean supportsMergedScan = true;
+    boolean isLeaderBusy;
     int mergedRowsSent;
 
     int appliedWrites;
@@ -387,7 +388,8 @@ class FakeCluster {
                         .map(id -> serving[id] == respondingGroupId ? version : Response.MergedPage.NOT_SERVED)
                         .toList(),
                 respondingGroupId,
-                version);
+                version,
+                isLeaderBusy);
     }
 
     private Response scanPage(Request.Scan scan) {

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import java.util.NavigableSet;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
+import kvctl.protocol.Freshness;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
@@ -54,6 +56,36 @@ class ScanMergerTest {
         }
         assertThat(net.sentRequests - requestsBefore).isBetween(2 * 80, 3 * 80);
         assertThat(cluster.mergedRowsSent).isBetween(50 * 80, 70 * 80);
+    }
+
+    @Test
+    void busyLeaderSpreadsScansOverAllReplicasForAWhile() {
+        putKeys("key", 1000, 1);
+        assertThat(nodesThatServeScans()).containsExactly(1, 2);
+
+        cluster.isLeaderBusy = true;
+        assertThat(nodesThatServeScans()).containsExactly(1, 2, 3);
+
+        cluster.isLeaderBusy = false;
+        long laterMs = net.nowMs() + 1_000;
+        net.schedule(1_000, () -> {});
+        net.runUntil(() -> net.nowMs() >= laterMs, 2_000);
+        assertThat(nodesThatServeScans()).containsExactly(1, 2);
+    }
+
+    private Set<Integer> nodesThatServeScans() {
+        Set<Integer> nodeIds = new TreeSet<>();
+        cluster.interceptor = (nodeId, request) -> {
+            if (request instanceof Request.MergedScan) {
+                nodeIds.add(nodeId);
+            } else if (request instanceof Request.ReadAs read) {
+                nodeIds.add(nodeId);
+                assertThat(read.freshness().level()).isEqualTo(Freshness.Level.LINEARIZABLE);
+            }
+            return null;
+        };
+        IntStream.range(10, 20).forEach(i -> assertScanIsComplete("key" + i, 50));
+        return nodeIds;
     }
 
     @Test

@@ -41,6 +41,11 @@ final class ConsistencyLevelHandler {
         return pending.freshness() == null ? defaultFreshness : pending.freshness();
     }
 
+    /** Returns whether the request is a read that must be linearizable, on the leader or on any replica. */
+    boolean isLinearizableRead(PendingRequest pending) {
+        return effectiveReadConsistency(pending).level() == Level.LINEARIZABLE;
+    }
+
     /**
      * Returns whether the request is an ordinary linearizable read, which the leader serves after confirming its
      * leadership with a majority.

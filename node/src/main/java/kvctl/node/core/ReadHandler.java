@@ -38,6 +38,7 @@ final class ReadHandler implements RequestCallback.Handler {
     private final KeyVersionFloorEnforcer versionFloor;
     private final ShardSnapshotRegistry views;
     private final ReadScheduler scheduler;
+    private final BooleanSupplier isLoopBusy;
     private final long smallValueBytes;
 
     /** The current time on the clock of the requests' deadlines. */
@@ -48,7 +49,9 @@ final class ReadHandler implements RequestCallback.Handler {
             ConsistencyLevelHandler consistency,
             ExpiryScheduler expiryScheduler,
             KeyVersionFloorEnforcer versionFloor,
-            ShardSnapshotRegistry views) {
+            ShardSnapshotRegistry views,
+            BooleanSupplier isLoopBusy) {
+        this.isLoopBusy = isLoopBusy;
         this.groups = groups;
         this.raft = groups.raft();
         this.replicaManager = groups.replicaManager();
@@ -104,7 +107,7 @@ final class ReadHandler implements RequestCallback.Handler {
         String problem;
         if (shardIds.isEmpty() || !isStrictlyAscending(shardIds)) {
             problem = "A merged scan needs shards in ascending order.";
-        } else if (!consistency.isLinearizableLeaderRead(pending)) {
+        } else if (!consistency.isLinearizableRead(pending)) {
             problem = "A merged scan needs linearizable reads.";
         } else {
             problem = findScanProblem(shardIds.getLast(), scan.limit());
@@ -331,7 +334,10 @@ final class ReadHandler implements RequestCallback.Handler {
                 return;
             }
         }
-        callback.pending().respond(machine.reader().scan(scan));
+        Response response = machine.reader().scan(scan);
+        boolean isLeaderBusy = isLoopBusy.getAsBoolean() && groups.leaders().isLeader(callback.groupId());
+        callback.pending()
+                .respond(response instanceof Response.MergedPage page ? page.withLeaderBusy(isLeaderBusy) : response);
     }
 
     /**

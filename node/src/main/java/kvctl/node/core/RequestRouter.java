@@ -2,6 +2,7 @@ package kvctl.node.core;
 
 import kvctl.node.flow.BackgroundBudget;
 import kvctl.node.flow.PendingRequest;
+import kvctl.node.placement.NodeLoad;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
@@ -34,7 +35,7 @@ final class RequestRouter {
      * @param views the shard snapshots that clients read page by page
      */
     RequestRouter(
-            LocalGroups groups, ShardSnapshotRegistry views, BackgroundBudget budget, ClusterVersionGate versionGate) {
+            LocalGroups groups, ShardSnapshotRegistry views, BackgroundBudget budget, ClusterVersionGate versionGate, NodeLoad load) {
         MultiRaft raft = groups.raft();
         ReplicaManager replicaManager = groups.replicaManager();
         ConsistencyLevelHandler consistency = new ConsistencyLevelHandler(raft, replicaManager, groups.leaders());
@@ -44,7 +45,7 @@ final class RequestRouter {
         this.versionFloor = new KeyVersionFloorEnforcer(raft, replicaManager);
         this.writes =
                 new WriteHandler(groups, versionGate, consistency, expiryScheduler, versionFloor, budget.progress());
-        this.reads = new ReadHandler(groups, consistency, expiryScheduler, versionFloor, views);
+        this.reads = new ReadHandler(groups, consistency, expiryScheduler, versionFloor, views, load::isLoopBusy);
         this.watches = new WatchManager(groups);
         this.watchHandler = new WatchHandler(groups, expiryScheduler, versionFloor, watches, this::realMs);
         this.admin = new AdminHandler(groups, reads, writes);

@@ -149,7 +149,7 @@ public final class NodeLoad {
         return isLoopBusy() || busyLinks.containsKey(nodeId);
     }
 
-    boolean isLoopBusy() {
+    public boolean isLoopBusy() {
         return remainingBusyMs > 0;
     }
 

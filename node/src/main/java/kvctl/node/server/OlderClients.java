@@ -25,6 +25,9 @@ final class OlderClients {
                     "Some keys have an absolute expiry time, which this older kvctl cannot read: use the newer kvctl.";
             return new Response.Refused(Response.Code.BAD_REQUEST, message, 0);
         }
+        if (!Feature.FOLLOWER_SCANS.isSupportedBy(version) && response instanceof Response.MergedPage page) {
+            return page.withLeaderBusy(false);
+        }
         if (!Feature.DROPPED_REPLIES.isSupportedBy(version) && response instanceof Response.FaultsReply reply) {
             return new Response.FaultsReply(
                     reply.faults().stream().map(OlderClients::replaceNewRules).toList());

@@ -36,6 +36,14 @@ final class OlderClientsTest {
     }
 
     @Test
+    void clientOfVersion15IsNotToldOfABusyLeader() {
+        Response.MergedPage page = new Response.MergedPage(List.of(), new byte[0], List.of(1L), 1, 2, true);
+
+        assertThat(OlderClients.adapt(page, helloOf(15))).isEqualTo(page.withLeaderBusy(false));
+        assertThat(OlderClients.adapt(page, helloOf(16))).isEqualTo(page);
+    }
+
+    @Test
     void clientOfVersion15GetsEntriesWithoutKeysAndNewMarks() {
         Response marked = new Response.EntryTextsReply(
                 List.of(new EntryText(1, 2, 3, "a=b (changed nothing: duplicate)", List.of("a"))));

@@ -13,6 +13,7 @@ import kvctl.check.Call;
 import kvctl.check.History;
 import kvctl.check.Operation;
 import kvctl.client.KvClient;
+import kvctl.client.Reads;
 import kvctl.protocol.Response;
 import kvctl.sim.Simulation;
 
@@ -72,7 +73,8 @@ final class SimScanChecker {
         String from = random.nextBoolean() ? "" : prefix + random.nextInt(10);
         int limit = 1 + random.nextInt(MAX_LIMIT);
         long startNs = nowNs();
-        client.scan(prefix, from, limit).rest().whenComplete((rows, thrown) -> {
+        KvClient reader = scans.size() % 2 == 0 ? client : client.with(Reads.LINEARIZABLE.from(Reads.EACH));
+        reader.scan(prefix, from, limit).rest().whenComplete((rows, thrown) -> {
             if (thrown == null) {
                 NavigableMap<String, Response.Row> rowsByKey = new TreeMap<>();
                 rows.forEach(row -> rowsByKey.put(row.keyAsString(), row));
