@@ -449,11 +449,20 @@ public final class CommandDispatcher implements CommandRunner {
                 return new CommandLine.RunLast().execute(result);
             }
             sessionCommands.recordStart(row);
-            int code = new CommandLine.RunLast().execute(result);
-            if (code == 0) {
+            DryRun dryRun = shell.session().dryRun();
+            try {
+                if (dryRun != null) {
+                    dryRun.stopUnlessCheckable(row, fileArgumentsOf(lastCommandOf(result)));
+                }
+                int code = new CommandLine.RunLast().execute(result);
+                if (code == 0) {
+                    sessionCommands.recordSuccess(row);
+                }
+                return code;
+            } catch (DryRun.CommandStopped stopped) {
                 sessionCommands.recordSuccess(row);
+                throw stopped;
             }
-            return code;
         }
 
         private static List<String> fileArgumentsOf(CommandLine.ParseResult command) {
@@ -471,7 +480,6 @@ public final class CommandDispatcher implements CommandRunner {
         }
 
         private void checkRequirements(CommandLine.ParseResult command, @Nullable CommandInfo row) {
-            DryRun dryRun = shell.session().dryRun();
             try {
                 if (row != null) {
                     sessionCommands.requireSessionIfNeeded(row);
@@ -481,9 +489,6 @@ public final class CommandDispatcher implements CommandRunner {
                 }
                 if (row != null && row.requiresBuiltInStore()) {
                     shell.requireBuiltInStore(row.fullName());
-                }
-                if (row != null && dryRun != null) {
-                    dryRun.stopUnlessCheckable(row, fileArgumentsOf(command));
                 }
             } catch (UserException e) {
                 throw new CommandLine.ParameterException(command.commandSpec().commandLine(), e.getMessage(), e);

@@ -4,6 +4,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.DryRun;
 import kvctl.cli.core.shell.Shell;
 import kvctl.ops.syntax.CommandInfo;
 import kvctl.text.Suggestion;
@@ -58,14 +59,24 @@ final class SessionCommands {
 
     void recordSuccess(CommandInfo command) {
         lastCommand = command;
-        if (command == CommandInfo.NEMESIS_START || command == CommandInfo.CHECK_START) {
+        DryRun dryRun = shell.session().dryRun();
+        if (dryRun != null) {
+            dryRun.accept(command);
+        } else if (startsBackgroundWork(command)) {
             started.add(command);
         }
+    }
+
+    private static boolean startsBackgroundWork(@Nullable CommandInfo command) {
+        return command == CommandInfo.NEMESIS_START || command == CommandInfo.CHECK_START;
     }
 
     /** Records that a command begins. A stop command ends its background work whatever its exit code is. */
     void recordStart(CommandInfo command) {
         lastCommand = null;
+        if (shell.session().dryRun() != null) {
+            return;
+        }
         if (command == CommandInfo.NEMESIS_STOP) {
             started.remove(CommandInfo.NEMESIS_START);
         } else if (command == CommandInfo.CHECK_STOP) {
@@ -75,12 +86,13 @@ final class SessionCommands {
 
     /** Implements {@link CommandRunner#stopBackgroundWork}. */
     int stopBackgroundWork(CommandRunner commands) {
-        if (started.isEmpty() || shell.cancellation().isCancelled()) {
+        if (shell.cancellation().isCancelled()) {
             return 0; // After a signal, the background work removes its faults itself.
         }
         // Standard input may have been idle for any time after its last command.
-        CommandInfo unused =
-                started.contains(lastCommand) && !shell.session().isStdinReservedForCommands() ? lastCommand : null;
+        boolean isUnused = startsBackgroundWork(lastCommand) && !shell.session().isStdinReservedForCommands();
+        CommandInfo unused = isUnused ? lastCommand : null;
+        lastCommand = null;
         int code = 0;
         // The nemesis comes first, because the final reads of a check need a healthy cluster.
         for (BackgroundWork work : List.of(

@@ -20,6 +20,7 @@ import kvctl.ops.syntax.HelpGroup;
 import kvctl.ops.syntax.Tokenizer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 
@@ -90,6 +91,16 @@ final class DryRunTest extends FakeNodeTestBase {
                 "cluster",
                 "cluster up --name lab --nodes 0",
                 "cluster down lab --all",
+                "cluster run -- true",
+                "cluster use none",
+                "cluster certs -f missing.yaml",
+                "cluster certs -f ../examples/three-nodes.yaml --days 0",
+                "cluster certs -f ../examples/three-nodes.yaml --new-tokens soon",
+                "cluster list -o raw",
+                "node run --node n1",
+                "nemesis stop",
+                "check status",
+                "check stop",
                 "wait happy",
                 "import missing.csv",
                 "move 3",
@@ -109,13 +120,46 @@ final class DryRunTest extends FakeNodeTestBase {
         assertThat(kv.err()).contains(error);
     }
 
+    /** A run of these scripts would need a cluster, or would change this process or this machine before it fails. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            2 | ended right after 'nemesis start' | put a 1; nemesis start
+            2 | ended right after 'check start'   | check start
+            7 | A nemesis is already running      | nemesis start; nemesis start; sleep 1s
+            7 | A check is already running        | check start; check start; sleep 1s
+            7 | No check was started              | check start; check stop; check stop
+            2 | cannot be written as raw          | setup -o raw
+            2 | cannot be written as raw          | cluster certs -f ../examples/three-nodes.yaml -o raw
+            8 | missing.yaml                      | node run --topology missing.yaml --node n1 --data data
+            8 | n9                                | node run --topology ../examples/three-nodes.yaml --node n9 --data data
+            """)
+    void scriptIsRejected(int exitCode, String error, String lines) {
+        assertThat(kv.run("--dry-run", "-e", lines.replace("; ", "\n"))).isEqualTo(exitCode);
+        assertThat(kv.err()).contains(error);
+    }
+
+    @Test
+    void validCommandsForThisMachineChangeNothing() throws IOException {
+        Path topology = Files.writeString(dir.resolve("t.yaml"), "nodes: 3\n");
+        String file = CliText.quote(topology.toString());
+        String data = CliText.quote(dir.resolve("data").toString());
+        assertOutput(0, "", "--dry-run", "-e", "node run --node n1 --topology " + file + " --data " + data);
+        assertOutput(0, "", "--dry-run", "-e", "cluster certs -f " + file, "-e", "setup", "-e", "cluster clean -y");
+        assertOutput(0, "", "--dry-run", "-e", "nemesis start", "-e", "sleep 1h");
+        assertThat(list(dir)).containsExactly(topology);
+    }
+
     @Test
     void linesThatDependOnEarlierOnesAreAccepted() {
         kv.env.remove("KVCTL_CLUSTER");
         String file = CliText.quote(dir.resolve("keys.csv").toString());
         kv.setInput("""
                 cluster up --detach
+                cluster use demo
                 nemesis start
+                check start
+                check status
+                check stop
                 expect get a 1
                 expect-error USAGE ttl a never
                 nemesis stop

@@ -58,6 +58,7 @@ public final class NodeMain {
             notifier = SystemdNotifier.monitoringCurrentThread();
             notifier.notifyStarting(args.node() + " is loading its data");
             Node.StartupConfig config = loadStartupConfig(args);
+            ExistingClusterCheck.run(config.topology(), config.node(), args.data());
             storageClasses.join(); // Two threads that initialize the same classes could deadlock.
             node = Node.start(config, args.data(), NodeMain::haltOnFatalError);
         } catch (TopologyException | NodeException | StorageException e) {
@@ -103,6 +104,16 @@ public final class NodeMain {
         System.setProperty("io.netty.processId", "1");
     }
 
+    /** Returns why a node cannot start with these arguments, or null. It opens no data and asks no other node. */
+    public static @Nullable String findArgumentProblem(NodeArguments args) {
+        try {
+            loadStartupConfig(args);
+            return null;
+        } catch (TopologyException | NodeException e) {
+            return e.getMessage();
+        }
+    }
+
     /**
      * Builds the node's startup configuration and validates its bind address.
      *
@@ -122,7 +133,6 @@ public final class NodeMain {
         if (problem != null) {
             throw new NodeException(problem);
         }
-        ExistingClusterCheck.run(topology, config.node(), args.data());
         return config;
     }
 

@@ -101,28 +101,35 @@ public final class CertificateUpdate {
     private final Request request;
     private final Path file;
     private final @Nullable Integer days;
+    private final @Nullable RotationStep tokenStep;
+    private final @Nullable RotationStep caStep;
+    private final Topology topology;
     private final List<CharSequence> nextSteps = new ArrayList<>();
     private Path certsDir;
     private Path tokensDir;
 
-    /** Prepares one update. {@code home} has the local clusters, whose added nodes also need certificates. */
+    /**
+     * Validates the request and reads its topology, without writing anything.
+     *
+     * @param home the directory of the local clusters, whose added nodes also need certificates
+     */
     public CertificateUpdate(OperationListener listener, Path home, Request request) {
         this.listener = listener;
         this.home = home;
         this.request = request;
         this.file = request.file();
         this.days = request.days();
+        this.tokenStep = parseRotationStep("--new-tokens", request.tokenStep());
+        this.caStep = parseRotationStep("--new-authority", request.authorityStep());
+        validateDays();
+        this.topology = readTopology();
     }
 
     public Result run() throws IOException {
-        RotationStep tokenStep = parseRotationStep("--new-tokens", request.tokenStep());
-        RotationStep caStep = parseRotationStep("--new-authority", request.authorityStep());
-        validateDays(caStep);
         Path topologyDir = file.toAbsolutePath().normalize().getParent();
-        Topology topology = readTopology();
         resolveCertAndTokenDirs(topology.service(), topologyDir);
-        List<Topology.Node> nodes = listNodes(topology);
-        Map<String, List<String>> hosts = hostNamesByCertificate(topology, nodes);
+        List<Topology.Node> nodes = listNodes();
+        Map<String, List<String>> hosts = hostNamesByCertificate(nodes);
         CertificateGenerator certificates = NodeCertificates.createGenerator(
                 certsDir, Objects.requireNonNullElse(days, NodeCertificates.DEFAULT_VALIDITY_DAYS));
         boolean isFirstRun = !Files.exists(certsDir.resolve(CA_NAME + ".pem"));
@@ -158,11 +165,11 @@ public final class CertificateUpdate {
         }
 
         if (isRotation) {
-            addNextRotationSteps(tokenStep, caStep);
+            addNextRotationSteps();
         } else if (isFirstRun) {
             addSetupInstructions(topology.service(), topologyDir);
         } else if (!written.isEmpty()) {
-            addCopyInstructions(topology);
+            addCopyInstructions();
         }
         return new Result(certsDir, written, hosts, expiries, outdated, nextSteps);
     }
@@ -192,7 +199,7 @@ public final class CertificateUpdate {
         return written;
     }
 
-    private void addNextRotationSteps(@Nullable RotationStep tokenStep, @Nullable RotationStep caStep) {
+    private void addNextRotationSteps() {
         addNextRotationStep("--new-tokens", tokenStep, "the token files", "the first line of their token file");
         addNextRotationStep(
                 "--new-authority",
@@ -237,7 +244,7 @@ public final class CertificateUpdate {
         return null;
     }
 
-    private void validateDays(@Nullable RotationStep caStep) {
+    private void validateDays() {
         if (days != null && (days < 1 || days > MAX_VALIDITY_DAYS)) {
             String range = days < 1 ? "1 or more" : MAX_VALIDITY_DAYS + " or less";
             throw UserException.usage("--days must be " + range + ", not " + days + ".", null);
@@ -424,7 +431,7 @@ public final class CertificateUpdate {
      * Returns the nodes in the topology file, and those that {@code node add} added to a local cluster with the same
      * certificate directory. Their certificates must be renewed and rotated too.
      */
-    private List<Topology.Node> listNodes(Topology topology) {
+    private List<Topology.Node> listNodes() {
         Map<String, Topology.Node> nodes = new LinkedHashMap<>();
         topology.present().forEach(node -> nodes.put(node.name(), node));
         for (ClusterDir dir : ClusterDir.all(home)) {
@@ -449,7 +456,7 @@ public final class CertificateUpdate {
         }
     }
 
-    private Map<String, List<String>> hostNamesByCertificate(Topology topology, List<Topology.Node> nodes) {
+    private Map<String, List<String>> hostNamesByCertificate(List<Topology.Node> nodes) {
         topology.service().names().stream()
                 .filter(name -> !CertificateGenerator.isValidHost(name))
                 .forEach(name -> listener.note(
@@ -460,7 +467,7 @@ public final class CertificateUpdate {
         return hosts;
     }
 
-    private void addCopyInstructions(Topology topology) throws IOException {
+    private void addCopyInstructions() throws IOException {
         if (days == null) {
             nextSteps.add("next  copy the new files to the nodes and clients that need them, and restart those"
                     + " nodes one by one");

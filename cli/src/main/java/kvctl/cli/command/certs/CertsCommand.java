@@ -80,9 +80,10 @@ public final class CertsCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         CertificateUpdate.Request request = new CertificateUpdate.Request(file, out, days, newTokens, newAuthority);
-        CertificateUpdate.Result result = new CertificateUpdate(
-                        shell.output(), KvctlHome.locate(shell.console().env()), request)
-                .run();
+        CertificateUpdate update = new CertificateUpdate(shell.output(), KvctlHome.locate(shell.env()), request);
+        shell.output().rejectRawFormat("certificates");
+        shell.session().stopIfDryRun();
+        CertificateUpdate.Result result = update.run();
         Map<String, String> kept = new LinkedHashMap<>(result.expiries());
         try (RowWriter rows = shell.output()
                 .openRowWriter("certificates", Column.ofText("made"), Column.ofText("hosts"), Column.ofText("ends"))) {

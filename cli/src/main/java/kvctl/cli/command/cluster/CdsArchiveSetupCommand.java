@@ -34,6 +34,8 @@ public final class CdsArchiveSetupCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
+        shell.output().rejectRawFormat("setup");
+        shell.session().stopIfDryRun();
         CdsArchive archive = new CdsArchive(shell.console().env(), NodeJar.current());
         try {
             shell.cancellation().callInterruptibly(() -> {

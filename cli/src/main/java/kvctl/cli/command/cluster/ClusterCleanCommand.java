@@ -46,6 +46,7 @@ public final class ClusterCleanCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
+        shell.session().stopIfDryRun();
         try (Leftovers leftovers = new Leftovers(shell)) {
             remove(leftovers.find());
             return 0;

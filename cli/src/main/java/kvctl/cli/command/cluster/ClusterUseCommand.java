@@ -1,7 +1,9 @@
 package kvctl.cli.command.cluster;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.shell.DryRun;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
@@ -33,7 +35,11 @@ public final class ClusterUseCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        ClusterDir dir = ClusterDir.known(KvctlHome.locate(shell.console().env()), name);
+        Path home = KvctlHome.locate(shell.console().env());
+        DryRun dryRun = shell.session().dryRun();
+        boolean mayBeMissing = dryRun != null && dryRun.mayHaveCreatedCluster();
+        ClusterDir dir = mayBeMissing ? ClusterDir.of(home, name) : ClusterDir.known(home, name);
+        shell.session().stopIfDryRun();
         CurrentCluster.selectStarted(shell, dir);
         String scriptCluster = shell.session().baseSettings().cluster();
         if (scriptCluster == null) {

@@ -5,6 +5,7 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.shell.Shell;
 import kvctl.node.NodeArguments;
 import kvctl.node.NodeMain;
+import kvctl.text.ExitCode;
 import kvctl.text.Suggestion;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -117,7 +118,7 @@ public final class NodeRunCommand implements Callable<Integer> {
                 secretFromEnv("KVCTL_ADMIN_TOKEN"),
                 secretFromEnv("KVCTL_DATA_TOKEN"),
                 secretFromEnv("KVCTL_READ_TOKEN"));
-        return NodeMain.run(new NodeArguments(
+        NodeArguments arguments = new NodeArguments(
                 requireOptionOrEnv(topology, "KVCTL_TOPOLOGY", "--topology FILE"),
                 requireOptionOrEnv(node, "KVCTL_NODE", "--node NAME"),
                 Path.of(requireOptionOrEnv(data, "KVCTL_DATA", "--data DIR")),
@@ -126,7 +127,13 @@ public final class NodeRunCommand implements Callable<Integer> {
                 optionOrEnv(advertise, "KVCTL_ADVERTISE"),
                 secrets,
                 launcher,
-                insecure));
+                insecure);
+        String problem = shell.session().dryRun() == null ? null : NodeMain.findArgumentProblem(arguments);
+        if (problem != null) {
+            throw new UserException(ExitCode.CONFIG, problem, null);
+        }
+        shell.session().stopIfDryRun();
+        return NodeMain.run(arguments);
     }
 
     /**

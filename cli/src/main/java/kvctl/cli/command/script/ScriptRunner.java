@@ -68,7 +68,8 @@ public final class ScriptRunner {
         this.shell = shell;
         this.commands = commands;
         this.options = options;
-        this.dryRun = options.dryRun() || shell.session().dryRun() != null ? new DryRun(shell) : null;
+        DryRun outer = shell.session().dryRun();
+        this.dryRun = options.dryRun() && outer == null ? new DryRun(shell) : outer;
     }
 
     /**

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Supplier;
 import kvctl.cli.core.shell.Shell;
@@ -19,6 +20,7 @@ import kvctl.lab.workload.SystemUnderTest;
 import kvctl.ops.ConsistencyLevels;
 import kvctl.ops.ResultFiles;
 import kvctl.ops.StopRequest;
+import kvctl.ops.syntax.CommandInfo;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.Suggestion;
@@ -198,7 +200,7 @@ public final class CheckCommand implements Callable<Integer> {
 
         @Override
         public Integer call() {
-            if (backgroundCheck != null) {
+            if (isCheckStarted()) {
                 throw new UserException(ExitCode.CONFLICT, "A check is already running.", "check stop stops it");
             }
             backgroundCheck =
@@ -237,13 +239,18 @@ public final class CheckCommand implements Callable<Integer> {
         }
     }
 
+    private boolean isCheckStarted() {
+        return backgroundCheck != null || shell.session().isStartedInDryRun(CommandInfo.CHECK_START);
+    }
+
     private ConsistencyCheck requireBackgroundCheck() {
-        if (backgroundCheck == null) {
+        if (!isCheckStarted()) {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "No check was started in this REPL session or script.",
                     Suggestion.of(shell.session().isRepl() ? "check start" : "check run"));
         }
-        return backgroundCheck;
+        shell.session().stopIfDryRun();
+        return Objects.requireNonNull(backgroundCheck);
     }
 }

@@ -1,5 +1,6 @@
 package kvctl.cli.command.verify;
 
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Supplier;
 import kvctl.cli.core.shell.Shell;
@@ -9,6 +10,7 @@ import kvctl.lab.check.NemesisSchedule;
 import kvctl.lab.workload.SystemUnderTest;
 import kvctl.ops.Seeds;
 import kvctl.ops.StopRequest;
+import kvctl.ops.syntax.CommandInfo;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.Suggestion;
@@ -164,7 +166,7 @@ public final class NemesisCommand {
 
         @Override
         public Integer call() {
-            if (backgroundNemesis != null) {
+            if (isNemesisStarted()) {
                 throw new UserException(ExitCode.CONFLICT, "A nemesis is already running.", "nemesis stop stops it");
             }
             backgroundNemesis = startNemesis(options);
@@ -179,16 +181,21 @@ public final class NemesisCommand {
     public final class StopSubcommand implements Callable<Integer> {
         @Override
         public Integer call() {
-            if (backgroundNemesis == null) {
+            if (!isNemesisStarted()) {
                 throw new UserException(
                         ExitCode.CONFLICT,
                         "No nemesis was started in this REPL session or script.",
                         Suggestion.of(shell.session().isRepl() ? "nemesis start" : "nemesis run"));
             }
-            Nemesis stopping = backgroundNemesis;
+            shell.session().stopIfDryRun();
+            Nemesis stopping = Objects.requireNonNull(backgroundNemesis);
             backgroundNemesis = null;
             stopNemesis(stopping);
             return 0;
         }
+    }
+
+    private boolean isNemesisStarted() {
+        return backgroundNemesis != null || shell.session().isStartedInDryRun(CommandInfo.NEMESIS_START);
     }
 }

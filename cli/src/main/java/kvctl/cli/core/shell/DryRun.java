@@ -24,41 +24,23 @@ import org.jspecify.annotations.Nullable;
  * until it first uses the cluster, reads standard input or calls {@link SessionState#stopIfDryRun}, and is valid if it gets that far.
  */
 public final class DryRun implements AutoCloseable {
-    /** The commands that are only parsed, because they check nothing else, or only what earlier lines would have done. */
-    private static final Set<CommandInfo> ONLY_PARSED = EnumSet.of(
-            CommandInfo.SLEEP,
-            CommandInfo.NODE_RUN,
-            CommandInfo.CHECK_STATUS,
-            CommandInfo.CHECK_STOP,
-            CommandInfo.NEMESIS_STOP);
-
-    /** Most commands of {@link HelpGroup#CLUSTERS} act on this machine directly, so only these run at all. */
-    private static final Set<CommandInfo> CHECKED_CLUSTER_COMMANDS = EnumSet.of(
-            CommandInfo.CLUSTER_UP,
-            CommandInfo.CLUSTER_DOWN,
-            CommandInfo.CLUSTER_RESTART,
-            CommandInfo.CLUSTER_REPAIR,
-            CommandInfo.CLUSTER_RECOVER,
-            CommandInfo.CLUSTER_STATUS,
-            CommandInfo.CLUSTER_LOGS,
-            CommandInfo.CLUSTER_VERIFY,
-            CommandInfo.REPL,
-            CommandInfo.COMPLETION,
-            CommandInfo.HELP);
-
     /** A placeholder for the cluster, which the script may start itself. No request is ever sent to it. */
     private static final Target NO_CLUSTER = new Target("dry-run", "", List.of("127.0.0.1:1"), null, Credentials.NONE);
 
     private final Shell shell;
     private final Set<String> writtenFiles = new HashSet<>();
+
+    /** The valid commands of the earlier lines, without the start of background work that has been stopped since. */
+    private final Set<CommandInfo> accepted = EnumSet.noneOf(CommandInfo.class);
+
     private boolean mayHaveWrittenAnyFile;
     private @Nullable ShellConnection connection;
 
     /** Unwinds a valid command. It is an {@link Error}, so that no handler for a command's failures catches it. */
-    private static final class CommandStopped extends Error {
+    public static final class CommandStopped extends Error {
         private static final long serialVersionUID = 1;
 
-        CommandStopped() {
+        private CommandStopped() {
             super(null, null, false, false);
         }
     }
@@ -116,15 +98,13 @@ public final class DryRun implements AutoCloseable {
      * an earlier line may write, or that reading would consume.
      */
     public void stopUnlessCheckable(CommandInfo command, List<String> files) {
-        boolean isCheckable = isIn(HelpGroup.CLUSTERS, command)
-                ? CHECKED_CLUSTER_COMMANDS.contains(command)
-                : !ONLY_PARSED.contains(command);
+        boolean isCheckable = command != CommandInfo.SLEEP;
         for (String file : files) {
             Path path = Path.of(file);
             boolean isStream = Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path);
             isCheckable &= file.equals("-") || !(writtenFiles.contains(file) || mayHaveWrittenAnyFile || isStream);
         }
-        if (command.effect() != ClusterEffect.WRITES || !isIn(HelpGroup.DATA, command)) {
+        if (command.effect() != ClusterEffect.WRITES || !HelpGroup.DATA.commands().contains(command.fullName())) {
             writtenFiles.addAll(files); // A command that writes keys only reads its files.
         }
         mayHaveWrittenAnyFile |= command == CommandInfo.TOPOLOGY_INIT; // Its file has a default name.
@@ -133,8 +113,22 @@ public final class DryRun implements AutoCloseable {
         }
     }
 
-    private static boolean isIn(HelpGroup group, CommandInfo command) {
-        return group.commands().contains(command.fullName().split(" ", -1)[0]);
+    /** Records a command that was stopped because it is valid. */
+    public void accept(CommandInfo command) {
+        switch (command) {
+            case NEMESIS_STOP -> accepted.remove(CommandInfo.NEMESIS_START);
+            case CHECK_STOP -> accepted.remove(CommandInfo.CHECK_START);
+            default -> accepted.add(command);
+        }
+    }
+
+    boolean hasAccepted(CommandInfo command) {
+        return accepted.contains(command);
+    }
+
+    /** Returns whether an earlier line would have created a cluster, or has a shell command that might have. */
+    public boolean mayHaveCreatedCluster() {
+        return mayHaveWrittenAnyFile || hasAccepted(CommandInfo.CLUSTER_UP) || hasAccepted(CommandInfo.CLUSTER_RECOVER);
     }
 
     /** Runs a command without the shell command that follows it, which may write any file. */
@@ -158,6 +152,7 @@ public final class DryRun implements AutoCloseable {
     public void close() {
         if (connection != null) {
             connection.close();
+            connection = null;
         }
     }
 }

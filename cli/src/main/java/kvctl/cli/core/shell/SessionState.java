@@ -4,6 +4,7 @@ import kvctl.client.Result;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.ops.GlobalSettings;
 import kvctl.ops.output.Console;
+import kvctl.ops.syntax.CommandInfo;
 import org.jspecify.annotations.Nullable;
 
 /** The settings of a {@link Shell}, and where its commands come from. Not thread-safe. */
@@ -148,6 +149,11 @@ public final class SessionState {
         if (dryRun != null) {
             DryRun.stopCommand();
         }
+    }
+
+    /** Returns whether this is a {@link DryRun} in which an earlier line would have started the background work. */
+    public boolean isStartedInDryRun(CommandInfo start) {
+        return dryRun != null && dryRun.hasAccepted(start);
     }
 
     void setDryRun(@Nullable DryRun newDryRun) {
