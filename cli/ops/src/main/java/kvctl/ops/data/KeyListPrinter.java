@@ -208,6 +208,7 @@ public final class KeyListPrinter {
             Suggestion wider = Suggestion.of("keys --match", anywhere);
             output.printInfo(
                     anywhere.equals(pattern) ? note : note.append(" A pattern must match the whole key: ", wider));
+            output.printInfo(MissingKeyHints.suggestValueSearch(prefix));
         }
     }
 }

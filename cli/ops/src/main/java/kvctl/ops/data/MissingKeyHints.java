@@ -54,6 +54,12 @@ public record MissingKeyHints(OperationContext context, ResultOutput output) {
         printHintIfScanEmpty(keyCount, prefix);
     }
 
+    /** Returns how to find the keys with a prefix whose values contain some text. */
+    static Text suggestValueSearch(String prefix) {
+        Suggestion scan = prefix.isEmpty() ? Suggestion.of("scan") : Suggestion.ofOperand("scan", prefix);
+        return Text.of("To search the values: ", scan, " | grep TEXT");
+    }
+
     private static String noKeyMessage(String prefix) {
         return "No key begins with " + KeyTextCodec.formatForMessage(Bytes.fromText(prefix));
     }

@@ -95,6 +95,9 @@ public record ScanPrinter(OperationContext context, ResultOutput output) {
         }
         if (nextKey != null && output.console().isStderrTty()) {
             printHowToContinue(prefix, nextKey, request.shard(), request.keysOnly());
+            if (request.limit() == null && request.from() == null && !request.keysOnly()) {
+                output.printInfo(MissingKeyHints.suggestValueSearch(prefix));
+            }
         }
     }
 

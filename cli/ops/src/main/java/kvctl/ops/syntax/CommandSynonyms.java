@@ -152,6 +152,7 @@ public final class CommandSynonyms {
             list|ls|show|describe keys|shards|faults|migrations|clusters|checkpoints|lessons = $0
             list . ? for keys: {scan}; for nodes: {status}; for clusters: {cluster list}
             list|ls|dir = scan
+            find|search|grep ? for keys: {keys --match PATTERN}; for values: {scan} | grep TEXT
             nodes|member|members|group|groups|replicas|leader|leaders|endpoint . = status
             nodes|member|members = node
             groups = group

@@ -19,6 +19,8 @@ import picocli.CommandLine.Parameters;
             "    kvctl scan user:",
             "  Count them:",
             "    kvctl scan user: --count",
+            "  Find the values that contain Ann:",
+            "    kvctl scan user: | grep Ann",
             "  List 20 keys, starting at a given key:",
             "    kvctl scan log: --from log:2024 --limit 20 -o json",
             "  Read from the replicas on n3; the values may be old:",

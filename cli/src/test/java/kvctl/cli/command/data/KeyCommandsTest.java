@@ -100,6 +100,15 @@ final class KeyCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
+    void searchForValueLeadsToScanAndGrep() {
+        kv.simulateTerminal();
+        for (String line : List.of("keys --match *Ann*", "grep Ann", "search Ann", "find Ann")) {
+            kv.run(line.split(" "));
+            assertThat(kv.err()).as(line).contains("kvctl scan | grep TEXT");
+        }
+    }
+
+    @Test
     void unquotedJsonGetsAdvice() {
         String advice = "JSON value in single quotes";
         for (String line : List.of("put k {\"a\": \"b\"}", "put k { \"a\" : 1 }", "put k {\"a\": 1} --ttl 1s")) {
