@@ -65,6 +65,10 @@ final class ExamplesIT {
         kvctl.startCluster("-f", EXAMPLES.resolve("lab/cluster.yaml").toString(), "--base-port", "auto");
         runLabScript("setup.kv").assertSuccess();
         runLabScript("check.kv").assertExitCode(10);
+        kvctl.run("delay", "n1-n2", "1ms").assertSuccess();
+        assertThat(runLabScript("check.kv").assertExitCode(10).err())
+                .contains("delay")
+                .doesNotContain("\\t");
         assertThat(kvctl.run("disk", "n3", "lose").assertExitCode(9).err()).contains("Not confirmed");
 
         KvctlRunner.CommandResult solution = runLabScript("solution.kv").assertSuccess();
