@@ -17,8 +17,6 @@ import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.ops.GlobalSettings;
-import kvctl.ops.output.Console;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
@@ -28,9 +26,8 @@ import kvctl.text.UserException;
  * the cluster's other files include tokens, private keys and data.
  *
  * @param parent the directory that the user has named
- * @param home the state directory of the temporary cluster
  */
-record ArtifactWriter(Shell shell, CommandRunner commands, Path parent, Path home, ClusterDir cluster) {
+record ArtifactWriter(Shell shell, CommandRunner commands, Path parent, TemporaryShellFactory shells) {
     private static final Map<String, String> COMMANDS_BY_FILE = Map.of(
             "status.txt", "status -o table",
             "status.json", "status -o json",
@@ -89,19 +86,17 @@ record ArtifactWriter(Shell shell, CommandRunner commands, Path parent, Path hom
 
     /** Writes the output of a command, or its error if the cluster cannot answer. */
     private void writeReport(Path file, String command) throws IOException {
-        Map<String, String> env =
-                Map.of("KVCTL_HOME", home.toString(), "KVCTL_CLUSTER", cluster.name(), "COLUMNS", "160");
-        GlobalSettings settings = GlobalSettings.fromEnvironment(env).withTimeout(shell.requestTimeoutMs());
         try (OutputStream out = Files.newOutputStream(file, CREATE_NEW)) {
             OutputStream err = file.toString().endsWith(".json") ? OutputStream.nullOutputStream() : out;
-            try (Shell captured = new Shell(Console.withCapturedOutput(out, err, env), settings)) {
+            try (Shell captured = shells.create(out, err)) {
                 commands.withShell(captured).run(command.split(" "));
             }
         }
     }
 
     private void copyLogs(Path target) throws IOException {
-        copyFiles(home, BackgroundNemesis.LOG_FILE, target);
+        ClusterDir cluster = shells.cluster();
+        copyFiles(shells.home(), BackgroundNemesis.LOG_FILE, target);
         List<Endpoints.Node> nodes = cluster.exists() ? cluster.endpoints().nodes() : List.of();
         for (Endpoints.Node node : nodes) {
             // The pattern leaves out the JVM's crash reports and heap dumps, which contain the node's memory.

@@ -6,10 +6,7 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Instant;
-import java.util.HashMap;
-import java.util.Map;
 import kvctl.cli.command.verify.SilentSession;
 import kvctl.cli.core.shell.Shell;
 import kvctl.lab.check.Nemesis;
@@ -17,8 +14,6 @@ import kvctl.lab.check.NemesisPlanner;
 import kvctl.lab.check.NemesisSchedule;
 import kvctl.lab.workload.FaultLog;
 import kvctl.lab.workload.SystemUnderTest;
-import kvctl.ops.GlobalSettings;
-import kvctl.ops.output.Console;
 import kvctl.text.Text;
 import org.jspecify.annotations.Nullable;
 
@@ -28,25 +23,21 @@ final class BackgroundNemesis implements AutoCloseable {
     static final String TOO_SHORT_HINT = "run the command for longer, or shorten --every";
 
     private final Shell shell;
-    private final Path home;
+    private final TemporaryShellFactory shells;
     private @Nullable Shell clusterShell;
     private @Nullable SystemUnderTest cluster;
     private @Nullable NemesisSchedule schedule;
     private @Nullable Nemesis nemesis;
 
-    /** Creates a nemesis for the current cluster of {@code home}. It does nothing unless faults are planned. */
-    BackgroundNemesis(Shell shell, Path home) {
+    /** Creates a nemesis for the temporary cluster. It does nothing unless faults are planned. */
+    BackgroundNemesis(Shell shell, TemporaryShellFactory shells) {
         this.shell = shell;
-        this.home = home;
+        this.shells = shells;
     }
 
     /** Plans the faults, which fails if the cluster does not support them. */
     void plan(NemesisPlanner planner, String kinds, long seed) {
-        Map<String, String> env = new HashMap<>(shell.env());
-        env.put("KVCTL_HOME", home.toString());
-        OutputStream discarded = OutputStream.nullOutputStream();
-        GlobalSettings settings = GlobalSettings.fromEnvironment(Map.of()).withTimeout(shell.requestTimeoutMs());
-        clusterShell = new Shell(Console.withCapturedOutput(discarded, discarded, env), settings);
+        clusterShell = shells.create(OutputStream.nullOutputStream(), OutputStream.nullOutputStream());
         cluster = SilentSession.connect(clusterShell, new FaultLog());
         schedule = planner.createEndlessSchedule(kinds, cluster, seed);
         NemesisPlanner.requireEffectiveLinks(schedule, cluster);
@@ -62,7 +53,7 @@ final class BackgroundNemesis implements AutoCloseable {
     private void report(String line) {
         shell.output().printInfo("nemesis: " + line);
         try {
-            Files.writeString(home.resolve(LOG_FILE), Instant.now() + " " + line + "\n", CREATE, APPEND);
+            Files.writeString(shells.home().resolve(LOG_FILE), Instant.now() + " " + line + "\n", CREATE, APPEND);
         } catch (IOException e) {
             // A full disk must not stop the faults, and the line is on standard error.
         }

@@ -139,12 +139,14 @@ public final class ClusterRunCommand implements Callable<Integer> {
         private final TemporaryCluster cluster;
         private final StopRequest stop;
         private final ProgramLauncher launcher;
+        private final TemporaryShellFactory shells;
 
         Run(TemporaryHome home, TemporaryCluster cluster, StopRequest stop, ProgramLauncher launcher) {
             this.home = home;
             this.cluster = cluster;
             this.stop = stop;
             this.launcher = launcher;
+            this.shells = new TemporaryShellFactory(shell, home.path(), cluster.dir());
         }
 
         void startCluster() throws IOException {
@@ -168,7 +170,7 @@ public final class ClusterRunCommand implements Callable<Integer> {
             ProcessBuilder builder = launcher.newProcessBuilder();
             cluster.configureEnvironment(builder.environment());
             wrapper.addToPath(builder.environment());
-            try (BackgroundNemesis nemesis = new BackgroundNemesis(shell, home.path())) {
+            try (BackgroundNemesis nemesis = new BackgroundNemesis(shell, shells)) {
                 if (faults != null) {
                     nemesis.plan(nemesisOptions.toPlanner(), faults, Seeds.orRandom(seed));
                 }
@@ -239,7 +241,7 @@ public final class ClusterRunCommand implements Callable<Integer> {
 
         private void saveArtifacts() {
             if (artifacts != null) {
-                new ArtifactWriter(shell, commands, artifacts, home.path(), cluster.dir()).save();
+                new ArtifactWriter(shell, commands, artifacts, shells).save();
             }
         }
     }
