@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import kvctl.ops.output.JsonText;
 import kvctl.ops.output.KeyTextCodec;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
@@ -13,13 +14,10 @@ import kvctl.text.UserException;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
-import tools.jackson.core.ObjectReadContext;
-import tools.jackson.core.json.JsonFactory;
 
 /** Selects a field of a command's JSON result for {@code expect --field}. */
 final class ResultField {
     private static final int MAX_LISTED_FIELDS = 30;
-    private static final JsonFactory JSON = new JsonFactory();
 
     private ResultField() {}
 
@@ -61,15 +59,14 @@ final class ResultField {
     /** Returns the fields of a JSON object, or the elements of a list by index. Strings are decoded, and all else stays text. */
     private static Map<String, String> membersOf(String json) {
         Map<String, String> members = new LinkedHashMap<>();
-        try (JsonParser parser = JSON.createParser(ObjectReadContext.empty(), json.toCharArray())) {
+        try (JsonParser parser = JsonText.createParser(json)) {
             JsonToken first = parser.nextToken();
             while (first != null && first.isStructStart() && !parser.nextValue().isStructEnd()) {
                 String name = first == JsonToken.START_ARRAY ? Integer.toString(members.size()) : parser.currentName();
                 if (parser.currentToken().isStructStart()) {
-                    int start = (int) parser.currentTokenLocation().getCharOffset();
+                    int start = JsonText.startOfToken(parser);
                     parser.skipChildren();
-                    members.put(name, json.substring(start, (int)
-                            parser.currentLocation().getCharOffset()));
+                    members.put(name, json.substring(start, JsonText.startOfToken(parser) + 1));
                 } else {
                     members.put(name, parser.getString());
                 }
