@@ -1,6 +1,7 @@
 package kvctl.node.server;
 
 import java.util.List;
+import kvctl.node.kv.command.EntryOutcome;
 import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.EntryText;
@@ -52,7 +53,9 @@ final class OlderClients {
     }
 
     private static EntryText removeKeysAndNewMark(EntryText entry) {
-        return new EntryText(
-                entry.groupId(), entry.index(), entry.term(), LogCommandFormatter.withoutNoChangeMark(entry.text()));
+        EntryOutcome outcome = LogCommandFormatter.outcomeOf(entry.text());
+        boolean isKnown = outcome == EntryOutcome.CONDITION_FAILED || outcome == EntryOutcome.DUPLICATE_APPEND;
+        String text = isKnown ? entry.text() : outcome.removeMark(entry.text());
+        return new EntryText(entry.groupId(), entry.index(), entry.term(), text);
     }
 }

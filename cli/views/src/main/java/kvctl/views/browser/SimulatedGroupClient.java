@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import kvctl.node.kv.command.EntryOutcome;
 import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.node.kv.command.WriteCommand;
 import kvctl.protocol.Fault;
@@ -65,8 +66,7 @@ final class SimulatedGroupClient {
             return describeLogEntry(entry);
         }
         boolean isAppend = decodeWrite(entry).op() == Op.APPEND;
-        return describeLogEntry(entry)
-                + (isAppend ? LogCommandFormatter.DUPLICATE_SUFFIX : LogCommandFormatter.noChangeMark("duplicate"));
+        return describeLogEntry(entry) + (isAppend ? EntryOutcome.DUPLICATE_APPEND : EntryOutcome.DUPLICATE).mark();
     }
 
     /** Keeps the entries that a node has applied, before it compacts its log or sends a snapshot. */

@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import kvctl.node.kv.command.EntryOutcome;
 import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.ops.diagnosis.DiagnosisText;
 import kvctl.ops.monitor.ClusterSnapshot;
@@ -198,7 +199,7 @@ final class RaftLogRenderer {
                 } else if (index > committed) {
                     cell = formatCellAndUpdateLegend(term, "?", "? not known to be committed");
                     color = Color.YELLOW;
-                } else if (LogCommandFormatter.hasChangedNothing(texts.textAt(replica, index))) {
+                } else if (LogCommandFormatter.outcomeOf(texts.textAt(replica, index)) != EntryOutcome.CHANGED) {
                     cell = formatCellAndUpdateLegend(term, "-", "- changed nothing");
                     color = Color.DIM;
                 } else {

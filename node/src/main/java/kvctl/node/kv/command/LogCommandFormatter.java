@@ -17,22 +17,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Formats the commands in a group's log as short, human-readable summaries. */
 public final class LogCommandFormatter {
-    /**
-     * Follows the summary of a write whose condition failed. It is longer than an abbreviated value, so the web UI
-     * cannot mistake a value for it.
-     */
-    public static final String REFUSED_SUFFIX = " (refused: condition failed)";
-
-    /** Follows the request id of an append that was not applied, because an earlier entry had the same id. */
-    public static final String DUPLICATE_SUFFIX = " (duplicate: skipped)";
-
-    /** Matches a {@link #noChangeMark}. Like {@link #REFUSED_SUFFIX}, it is too long to be part of a value. */
-    private static final Pattern NO_CHANGE_MARK =
-            Pattern.compile(" \\(changed nothing: (duplicate|no such key|refused)\\)$");
-
-    /** Matches the end of an append's summary. Like {@link #REFUSED_SUFFIX}, it is too long to be part of a value. */
+    /** Matches the end of an append's summary, without its mark. It is too long to be part of a value. */
     private static final Pattern REQUEST_ID =
-            Pattern.compile(" \\(sent with request id [0-9a-f]+-[0-9a-f]+-[0-9a-f]+\\)( \\(duplicate: skipped\\))?$");
+            Pattern.compile(" \\(sent with request id [0-9a-f]+-[0-9a-f]+-[0-9a-f]+\\)$");
 
     /** Matches {@code if KEY vN} at the end of a transaction's summary, but not the {@code if vN} of a CAS. */
     private static final Pattern VERSION_CONDITION = Pattern.compile("( if .+)(?<! if) v\\d+$");
@@ -148,27 +135,21 @@ public final class LogCommandFormatter {
 
     /** Removes the request id from the summary of an append, but keeps its outcome. */
     public static String withoutRequestId(String summary) {
-        String unmarked = withoutNoChangeMark(summary);
-        return REQUEST_ID.matcher(unmarked).replaceFirst("$1") + summary.substring(unmarked.length());
+        EntryOutcome outcome = outcomeOf(summary);
+        return REQUEST_ID.matcher(outcome.removeMark(summary)).replaceFirst("") + outcome.mark();
     }
 
-    /** Returns the text that follows the summary of a write that changed nothing, unless a suffix above applies. */
-    public static String noChangeMark(String reason) {
-        return " (changed nothing: " + reason + ")";
-    }
-
-    /** Returns whether a summary is known, and marks its entry as a write that changed nothing. */
-    public static boolean hasChangedNothing(@Nullable String summary) {
-        return summary != null
-                && (summary.endsWith(REFUSED_SUFFIX)
-                        || (summary.endsWith(DUPLICATE_SUFFIX)
-                                && REQUEST_ID.matcher(summary).find())
-                        || NO_CHANGE_MARK.matcher(summary).find());
-    }
-
-    /** Removes a {@link #noChangeMark} from a summary. */
-    public static String withoutNoChangeMark(String summary) {
-        return NO_CHANGE_MARK.matcher(summary).replaceFirst("");
+    /** Returns the outcome whose mark ends a summary. An unknown summary has no mark. */
+    public static EntryOutcome outcomeOf(@Nullable String summary) {
+        for (EntryOutcome outcome : EntryOutcome.values()) {
+            if (summary != null
+                    && summary.endsWith(outcome.mark())
+                    && (outcome != EntryOutcome.DUPLICATE_APPEND
+                            || REQUEST_ID.matcher(outcome.removeMark(summary)).find())) {
+                return outcome;
+            }
+        }
+        return EntryOutcome.CHANGED;
     }
 
     /**
@@ -179,10 +160,8 @@ public final class LogCommandFormatter {
         if (MEMBERS.matcher(summary).matches()) {
             return "members";
         }
-        String withoutRefusal = summary.endsWith(REFUSED_SUFFIX)
-                ? summary.substring(0, summary.length() - REFUSED_SUFFIX.length())
-                : REQUEST_ID.matcher(withoutNoChangeMark(summary)).replaceFirst("");
-        return VERSION_CONDITION.matcher(withoutRefusal).replaceFirst("$1 …");
+        String plain = REQUEST_ID.matcher(outcomeOf(summary).removeMark(summary)).replaceFirst("");
+        return VERSION_CONDITION.matcher(plain).replaceFirst("$1 …");
     }
 
     private static String summarize(Txn.Write write) {

@@ -54,7 +54,7 @@ final class LogCommandFormatterTest {
 
     @Test
     void stableSummaryOmitsRefusalAndExpectedVersionOfTransaction() {
-        String refused = LogCommandFormatter.REFUSED_SUFFIX;
+        String refused = EntryOutcome.CONDITION_FAILED.mark();
         assertThat(LogCommandFormatter.toStableSummary("file=Ann if lock v12" + refused))
                 .isEqualTo("file=Ann if lock …");
         assertThat(LogCommandFormatter.toStableSummary("city=Agra if v7" + refused))
@@ -66,10 +66,10 @@ final class LogCommandFormatterTest {
     @Test
     void stableSummaryOmitsRequestIdOfAppend() {
         String append = summarize(Op.APPEND, "log", "x");
-        assertThat(List.of(append, append + LogCommandFormatter.DUPLICATE_SUFFIX))
+        assertThat(List.of(append, append + EntryOutcome.DUPLICATE_APPEND.mark()))
                 .extracting(LogCommandFormatter::toStableSummary)
                 .containsOnly("log+=x");
-        assertThat(Stream.of("", LogCommandFormatter.DUPLICATE_SUFFIX)
+        assertThat(Stream.of("", EntryOutcome.DUPLICATE_APPEND.mark())
                         .map(outcome ->
                                 LogCommandFormatter.withoutRequestId("a+=b (sent with request id 1-2-3)" + outcome)))
                 .containsExactly("a+=b", "a+=b (duplicate: skipped)");
