@@ -12,6 +12,10 @@ import java.util.regex.Pattern;
 public final class DurationFormat {
     private static final Pattern DURATION_PATTERN =
             Pattern.compile("(\\d{1,9}(?:\\.\\d{0,9})?|\\.\\d{1,9})\\s*(ms|s|m|min|h|d)", Pattern.CASE_INSENSITIVE);
+
+    /** The largest whole number that {@link #DURATION_PATTERN} accepts. */
+    private static final long MAX_NUMBER = 999_999_999;
+
     private static final List<String> OUTPUT_UNITS = List.of("h", "m", "s");
 
     private DurationFormat() {}
@@ -42,6 +46,11 @@ public final class DurationFormat {
             }
         }
         return ms + "ms";
+    }
+
+    /** Formats a duration in whole seconds, rounded up and limited to what {@link #parseMs} accepts. */
+    public static String formatSeconds(long ms) {
+        return Math.min(MAX_NUMBER, Math.ceilDiv(ms, 1000)) + "s";
     }
 
     private static int millisPerUnit(String unit) {

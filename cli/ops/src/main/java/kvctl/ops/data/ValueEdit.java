@@ -1,10 +1,12 @@
 package kvctl.ops.data;
 
 import java.util.Arrays;
+import java.util.List;
 import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.ops.output.JsonValues;
 import kvctl.ops.output.KeyTextCodec;
+import kvctl.protocol.DurationFormat;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
 import kvctl.text.Bytes;
@@ -15,9 +17,6 @@ import kvctl.text.UserException;
 
 /** An optimistic read-modify-write of one text value, which keeps the key's TTL. */
 public final class ValueEdit {
-    /** The largest number that {@code --ttl} accepts. */
-    private static final long MAX_TTL_SECONDS = 999_999_999;
-
     private final KeyOperations keys;
     private final byte[] key;
     private final Result original;
@@ -100,9 +99,9 @@ public final class ValueEdit {
 
     /** Returns how to store a file with the edited text later. The command fails if the key is written again first. */
     public Text suggestRecovery(String file) {
-        Suggestion put = original.ttlMs() == 0
-                ? suggestPut("--from-file", file, "--if-version", latestVersion)
-                : suggestPut("--from-file", file, "--if-version", latestVersion, "--ttl", ttlSeconds() + "s");
+        List<String> ttl =
+                original.ttlMs() == 0 ? List.of() : List.of("--ttl", DurationFormat.formatSeconds(original.ttlMs()));
+        Suggestion put = suggestPut("--from-file", file, "--if-version", latestVersion, ttl);
         if (latestVersion == 0) {
             return Text.of("to create the key again with your text: ", put);
         }
@@ -111,10 +110,6 @@ public final class ValueEdit {
                 Suggestion.ofOperand("get", Bytes.toText(key)),
                 "\nto overwrite it with the file: ",
                 put);
-    }
-
-    private long ttlSeconds() {
-        return Math.min(MAX_TTL_SECONDS, Math.ceilDiv(original.ttlMs(), 1000));
     }
 
     private Suggestion suggestPut(Object... options) {

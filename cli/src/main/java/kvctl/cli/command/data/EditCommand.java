@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         header = "Change a key's value in your text editor.",
         description = "%nIt opens the value in $VISUAL or $EDITOR, and stores it when the editor exits. The key keeps"
-                + " its TTL, and no final newline is added. If somebody else has written the key in the meantime,"
+                + " its TTL, and no final newline is added. If another client has written the key in the meantime,"
                 + " nothing changes and the exit code is 7. Text that was not stored stays in a file, which the error"
                 + " names. An editor that opens a window must wait for it, as code --wait does.",
         footer = {"  Change a field of a JSON value:", "    kvctl edit user:1"})

@@ -1,8 +1,6 @@
 package kvctl.cli.command.shard;
 
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Stack;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.shell.Shell;
@@ -12,7 +10,7 @@ import kvctl.text.Suggestion;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.IParameterPreprocessor;
+import picocli.CommandLine.IParameterConsumer;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
@@ -23,6 +21,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
 /** The {@code move} command, which migrates shards to a given group. */
 @Command(
         header = "Move shards to a group of your choice.",
+        customSynopsis = "kvctl move [OPTIONS] SHARD... [GROUP]",
         description =
                 "%nSeveral shards move one after another. A shard stays there until the next 'join' or 'leave', which balances all shards again. With"
                         + " 'placement: ring', the shard is pinned instead: it stays while other groups join and leave.",
@@ -39,19 +38,18 @@ import picocli.CommandLine.UnmatchedArgumentException;
             "    kvctl move 3 --unpin"
         })
 public final class MoveShardCommand implements Callable<Integer> {
-    private static final String RANGES = "[-0-9,]+";
-
     private final Shell shell;
 
     @Parameters(index = "0", paramLabel = "SHARD", description = "The shards: numbers or ranges, such as 3 or 0-3,8.")
-    private String firstArgument;
+    private String shardRanges;
 
-    @Parameters(index = "1", arity = "0..1", paramLabel = "GROUP", description = "The group that takes them over.")
-    private @Nullable String secondArgument;
-
-    /** The further arguments, if spaces separate the ranges. The group is then the last one. */
-    @Parameters(index = "2..*", hidden = true, preprocessor = RangesOnly.class)
-    private List<String> otherArguments = List.of();
+    @Parameters(
+            index = "1..*",
+            arity = "0..1",
+            paramLabel = "GROUP",
+            parameterConsumer = GroupConsumer.class,
+            description = "The group that takes them over.")
+    private @Nullable String group;
 
     @Option(names = "--unpin", description = "Instead of naming a group, move the shard to its group on the ring.")
     private boolean unpin;
@@ -66,27 +64,32 @@ public final class MoveShardCommand implements Callable<Integer> {
         this.shell = shell;
     }
 
-    /** Accepts further arguments only after ranges. A guess such as {@code move 3 to g2} must fail in the parser. */
-    static final class RangesOnly implements IParameterPreprocessor {
+    /** Takes the operands after the first one. Spaces may separate the ranges, so only the last one is the group. */
+    static final class GroupConsumer implements IParameterConsumer {
         @Override
-        public boolean preprocess(Stack<String> args, CommandSpec command, ArgSpec arg, Map<String, Object> info) {
+        public void consumeParameters(Stack<String> args, ArgSpec parameter, CommandSpec command) {
             MoveShardCommand move = (MoveShardCommand) command.userObject();
-            if (!(move.firstArgument + move.secondArgument).matches(RANGES)) {
+            move.takeGroupAsRanges();
+            if (move.group != null) { // The synonym 'move 3 to g2' applies only if the parser rejects the line.
                 throw new UnmatchedArgumentException(command.commandLine(), List.of(args.peek()));
             }
-            return false;
+            move.group = args.pop();
+        }
+    }
+
+    /** Adds the operand that was taken for the group to the shards, if both are ranges. */
+    private void takeGroupAsRanges() {
+        if (group != null && (shardRanges + group).matches("[-0-9, ]+")) {
+            shardRanges += " " + group;
+            group = null;
         }
     }
 
     @Override
     public Integer call() {
-        List<String> shardArguments = new ArrayList<>(otherArguments);
-        shardArguments.addAll(
-                0, secondArgument == null ? List.of(firstArgument) : List.of(firstArgument, secondArgument));
-        boolean hasGroup =
-                secondArgument != null && (!unpin || !shardArguments.getLast().matches(RANGES));
-        String group = hasGroup ? shardArguments.removeLast() : null;
-        String shardArgument = String.join(" ", shardArguments);
+        if (unpin) {
+            takeGroupAsRanges();
+        }
         if (unpin == (group != null)) {
             throw UserException.usage(
                     unpin ? "Give either GROUP or --unpin, not both." : "'move' needs GROUP.",
@@ -94,7 +97,7 @@ public final class MoveShardCommand implements Callable<Integer> {
         }
         ReconfigurationPrinter printer = new ReconfigurationPrinter(shell, shell.output(), "move");
         ShardOperations shards = new ShardOperations(shell, options.toChangeOptions(skipQuorumCheck.yes), printer);
-        printer.print(ReconfigurationOptions.recordEarlyReturn(shell, shards.move(shardArgument, group)));
+        printer.print(ReconfigurationOptions.recordEarlyReturn(shell, shards.move(shardRanges, group)));
         return 0;
     }
 }
