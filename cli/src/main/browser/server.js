@@ -176,7 +176,7 @@ function addCheckButton() {
   const button = Object.assign(document.createElement('button'), {id: 'check', type: 'button', hidden: true, textContent: 'Checking … Stop',
     title: 'A check is running. This stops it and shows its verdict.'});
   button.onclick = () => runCommand('check stop');
-  button.style.marginRight = '.75rem';
+  button.style.margin = '.25rem .75rem .25rem 0';
   $('answer').prepend(button);
   source.addEventListener('check', event => button.hidden = event.data !== 'true' || isTeaching());
 }

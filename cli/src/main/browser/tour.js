@@ -42,13 +42,17 @@ function nextHint({members, leader}) {
   return 'Click any node or message to look inside it. Then open Lessons, and predict what Raft does next.';
 }
 
-const SHARDING_HINT = 'Open Lessons to predict what the cluster does next, or click Slow and add a group to watch shards move.';
+/** Returns the hint for the sharded cluster, whose page has no Slow button on a phone. */
+function shardingHint() {
+  const slow = document.body.classList.contains('phone') ? '' : 'click Slow and ';
+  return `Open Lessons to predict what the cluster does next, or ${slow}add a group to watch shards move.`;
+}
 
 onSeek(() => {
   const scene = displayedScene();
   panel.hidden ||= document.body.classList.contains('teaching');
   const isSharded = document.body.classList.contains('sharded');
-  const text = !scene || panel.hidden ? '' : isSharded ? SHARDING_HINT : nextHint(scene);
+  const text = !scene || panel.hidden ? '' : isSharded ? shardingHint() : nextHint(scene);
   if (hint.textContent !== text) {
     hint.textContent = text;
     heading.textContent = isSharded ? 'Six simulated nodes run the controller and migration code of the key-value store kvctl' :

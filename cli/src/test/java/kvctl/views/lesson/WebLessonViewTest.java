@@ -34,6 +34,13 @@ class WebLessonViewTest {
     }
 
     @Test
+    void errorIsShownInFull() {
+        String error = "No answer within 2 s (n1 is cut off). The write may still take effect.";
+        startRun().showCommandResult("", error);
+        assertThat(slide.get()).contains("error: " + error);
+    }
+
+    @Test
     void pictureStaysHeldOnlyForStepWithQuestion() {
         WebLessonView view = startRun();
         view.freezeVisualization();

@@ -288,7 +288,7 @@ final class WebLessonView implements LessonView {
     }
 
     /**
-     * Shows the start of the error, the value that a {@code get} returned, or just "done". Tables are omitted, because
+     * Shows the error, the value that a {@code get} returned, or just "done". Tables are omitted, because
      * the visualization already shows the same information.
      */
     @Override
@@ -296,7 +296,8 @@ final class WebLessonView implements LessonView {
         if (isCommandHidden) {
             return;
         }
-        result = error != null ? "error: " + error.split(" \\(|\\. ")[0] : isValueShown ? output : "done";
+        String success = isValueShown ? output : "done";
+        result = error == null ? success : "error: " + error;
         publishSlide();
     }
 
