@@ -26,7 +26,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -303,16 +302,18 @@ final class BrowserSimulationIT {
         finishLesson();
     }
 
-    static Stream<Arguments> lessonsAndExperiments() {
-        return LessonsAfterExperimentsTest.combineLessonsWith(LessonsAfterExperimentsTest.COMMON_EXPERIMENTS);
-    }
-
+    /** The experiments share one page per lesson. {@link LessonsAfterExperimentsTest} tries each one separately. */
     @ParameterizedTest
-    @MethodSource("lessonsAndExperiments")
+    @MethodSource("lessonsOnSharding")
     @Tag("soak")
-    void lessonRunsToItsEndAfterExperiment(String name, String experiment) {
+    void lessonRunsToItsEndAfterJoinLeaveAndCheck(String name) {
         openShardedCluster();
-        runCommand(experiment);
+        for (String line : List.of("join g3 n4 n5 n6", "wait migrated", "check start", "leave g1")) {
+            assertThat(page.evaluate("import('server.js').then(it => it.post('run', '" + line + "'))"
+                            + ".then(it => it.code ? it.err : '')"))
+                    .as(line)
+                    .isEmpty();
+        }
         beginLesson(name);
         finishLesson();
     }

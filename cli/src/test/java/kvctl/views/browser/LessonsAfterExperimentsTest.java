@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("ci")
 final class LessonsAfterExperimentsTest {
     /** The commands that a student may have run before a lesson. None waits for its migrations. */
-    static final List<String> COMMON_EXPERIMENTS = List.of("join g3 n4 n5 n6", "leave g1", "check start");
+    private static final List<String> COMMON_EXPERIMENTS = List.of("join g3 n4 n5 n6", "leave g1", "check start");
 
     private static final List<String> RARE_EXPERIMENTS = List.of(
             "join g3 n1 n4 n5",
@@ -39,7 +39,7 @@ final class LessonsAfterExperimentsTest {
     private final SimulatedLessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
 
     /** Returns every lesson on sharding with each of the experiments. */
-    static Stream<Arguments> combineLessonsWith(List<String> experiments) {
+    private static Stream<Arguments> combineLessonsWith(List<String> experiments) {
         return Lesson.loadStandardLessons().stream()
                 .filter(lesson -> lesson.lecture().equals("Sharding"))
                 .flatMap(lesson -> experiments.stream().map(lines -> Arguments.of(lesson.name(), lines)));
