@@ -72,6 +72,7 @@ public enum CommandInfo {
     KEYS(HelpGroup.DATA, "keys", READS, READ, LARGE_HEAP),
     IMPORT(HelpGroup.DATA, "import", WRITES, BULK_WRITE, FULL_JIT),
     EXPORT(HelpGroup.DATA, "export", READS, SAVE, LARGE_HEAP),
+    SEND(HelpGroup.DATA, "send", WRITES, WRITE),
 
     STATUS(HelpGroup.MONITORING, "status", READS, READ),
     DOCTOR(HelpGroup.MONITORING, "doctor", READS, READ, BUILT_IN_STORE_ONLY),
@@ -126,7 +127,6 @@ public enum CommandInfo {
     VERIFY(HelpGroup.TESTING, "verify", CHANGES, WORKLOAD, NO_CLUSTER, FULL_JIT, LARGE_HEAP),
     BENCH(HelpGroup.TESTING, "bench", WRITES, WORKLOAD, FULL_JIT, LARGE_HEAP),
     BENCH_COMPARE(BENCH, "compare", WRITES, QUICK, NO_CLUSTER),
-    SEND(HelpGroup.TESTING, "send", WRITES, WRITE),
 
     LESSON(HelpGroup.LEARNING, "lesson", WRITES, WORKLOAD, INTERACTIVE, CONTINUES_SCRIPT),
     SLOW(HelpGroup.LEARNING, "slow", BREAKS, FAULT, BUILT_IN_STORE_ONLY, WEB_UI),

@@ -8,7 +8,7 @@ import kvctl.ops.syntax.CommandTable;
 import kvctl.ops.syntax.HelpGroup;
 
 /**
- * Prints the top-level help, which fits on an 80x24 screen: the commands for getting started, then the names of all
+ * Prints the top-level help, which fits on an 80x24 screen: the commands for getting started, then the names of the
  * other commands by group.
  */
 public final class HelpOverview {
@@ -31,6 +31,9 @@ public final class HelpOverview {
             lesson                  Learn Raft and sharding on this cluster.
             """;
 
+    /** The commands that would not fit on the screen, and that only {@code help TOPIC} and {@code help --all} list. */
+    private static final List<String> OMITTED_COMMANDS = List.of("edit");
+
     private HelpOverview() {}
 
     static void print(Shell shell) {
@@ -39,15 +42,15 @@ public final class HelpOverview {
         if (!isRepl) {
             console.println(TAGLINE + "\n");
         }
-        List<String> explained = new ArrayList<>();
+        List<String> excluded = new ArrayList<>(OMITTED_COMMANDS);
         for (String line : CENTRAL_COMMANDS.split("\n")) {
             String commands = line.substring(0, COMMAND_WIDTH).strip();
             printEntry(console, commands, COMMAND_WIDTH, line.substring(COMMAND_WIDTH));
-            explained.addAll(List.of(commands.split(", ")));
+            excluded.addAll(List.of(commands.split(", ")));
         }
         String help = isRepl ? "'help" : "'kvctl help";
         console.println("\nMore commands: " + help + " TOPIC' or " + help + " --all'");
-        printGroups(console, explained);
+        printGroups(console, excluded);
         if (isRepl) {
             printEntry(
                     console, "prompt", TOPIC_WIDTH, "TAB completes, Ctrl-R searches, \\? lists the backslash commands");
