@@ -44,6 +44,11 @@ run_tests() {
   rm -rf $log.passed ./*/target/*-reports ./*/*/target/*-reports
   start=$(date +%s)
   { mvn -B verify "$@" 2>&1 && : >$log.passed; } | tee $log | show_progress
+  static_status=0
+  if [ "$tests" != short ]; then
+    wait "$static_checks" || static_status=$?
+    cat target/static-checks.log
+  fi
   seconds=$(($(date +%s) - start))
   # Each test run ends with a line such as "[INFO] Tests run: 9, Failures: 0, Errors: 0, Skipped: 1".
   counts=$(awk '/^\[[A-Z]+\] Tests run: .*Skipped: [0-9]+$/ { all += $4; failed += $6 + $8; skipped += $10 }
@@ -63,6 +68,7 @@ run_tests() {
     head -n 100 $log.failures | cut -c 1-300 >&2
     fail "the build failed: $summary"
   fi
+  [ $static_status -eq 0 ] || fail "the static checks failed (see above); $summary"
   info "$summary"
   exit 0
 }
@@ -78,9 +84,10 @@ run_test_set() {
     install_wine || info "skipping the tests under Wine, which need x86-64 Linux, Wine and micromamba"
   fi
   if [ "$tests" != short ]; then
-    .ci/check-js
-    .ci/check --all
-    .ci/check-planted
+    # The static checks use the CPU time that the build leaves, because much of it has one thread or waits.
+    mkdir -p target
+    nice -n 19 sh -c '.ci/check-js && .ci/check --all && .ci/check-planted' >target/static-checks.log 2>&1 &
+    static_checks=$!
     # Maven continues after failed tests, so that all modules report theirs.
     run_tests -Dkvctl.tests="$tests" -Dmaven.test.failure.ignore
   else
