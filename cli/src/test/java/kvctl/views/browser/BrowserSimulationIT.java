@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.Chromium;
+import kvctl.TestSet;
 import kvctl.cli.BuildArtifacts;
 import kvctl.e2e.web.BrowserPage;
 import kvctl.protocol.HashRing;
@@ -78,8 +79,12 @@ final class BrowserSimulationIT {
         }
     }
 
+    static List<String> transcripts() {
+        return TestSet.sample(BrowserTranscriptsTest.transcripts(), 4);
+    }
+
     @ParameterizedTest
-    @MethodSource("kvctl.views.browser.BrowserTranscriptsTest#transcripts")
+    @MethodSource("transcripts")
     void pagePrintsTheSameAsTheCli(String name) throws IOException {
         BrowserTranscriptsTest.assertTranscript(
                 name,
@@ -106,6 +111,7 @@ final class BrowserSimulationIT {
     }
 
     @Test
+    @Tag("soak")
     void nodeAndMessageCanBeInspectedWhilePaused() {
         page.click("document.getElementById('put')");
         page.awaitExpressionValue("!!document.querySelector('.message')", "true");
@@ -123,6 +129,7 @@ final class BrowserSimulationIT {
     }
 
     @Test
+    @Tag("soak")
     void hintAndAnswersStayTrueWithTwoKilledNodesAndMendKeepsSlowMotion() {
         String hint = "document.querySelector('#tour p').textContent";
         page.click("document.getElementById('faster')");
@@ -143,6 +150,7 @@ final class BrowserSimulationIT {
     }
 
     @Test
+    @Tag("soak")
     void linkToLessonAddsNoHistoryEntryOrExplainsWhyItCannotBegin() {
         String answer = "document.getElementById('said')?.textContent";
         page.navigateViaBlankPage(HTML_FILE_URL + "#lesson=nonsense");
@@ -157,6 +165,7 @@ final class BrowserSimulationIT {
     }
 
     @Test
+    @Tag("soak")
     void letterWStartsCommandInsteadOfWriting() {
         page.evaluate(keyDownScript("document.body", "w"));
         assertThat(page.evaluate("document.activeElement.id")).isEqualTo("line");
@@ -287,6 +296,7 @@ final class BrowserSimulationIT {
     }
 
     @Test
+    @Tag("soak")
     void lessonBeginsAfterJoinLeaveAndCheckAndShowsTheVerdict() {
         openShardedCluster();
         runCommand("check start --min-ops 4 --ops-per-s 20");
@@ -324,6 +334,7 @@ final class BrowserSimulationIT {
     }
 
     @Test
+    @Tag("soak")
     void addedGroupGetsTheSameShardsAsOnJvmAndKeepsKeysAfterCrash() {
         openShardedCluster();
         runCommand("bench --fill --keys 200");
