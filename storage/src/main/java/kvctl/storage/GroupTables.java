@@ -4,6 +4,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Function;
 import kvctl.raft.StateMachine;
+import kvctl.storage.common.DeferredValue;
 import kvctl.storage.common.DiskWaitTimer;
 import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.RowCursor;
@@ -170,6 +171,20 @@ public final class GroupTables {
             } catch (RuntimeException e) {
                 throw storage.recordFatalFailure(e);
             }
+        }
+
+        /** Inserts or replaces a row like {@link #put}, but builds the value only when it is read or flushed. */
+        public void putDeferred(byte[] key, DeferredValue value) {
+            storage.prepareTableWrite(group);
+            storage.stateStore().putDeferred(resolveQualifiedName(), key, value);
+        }
+
+        /**
+         * Returns the argument of {@link #putDeferred} if that was the row's last change and its flush has not begun.
+         * Otherwise the result is null or of a type that the caller does not know.
+         */
+        public @Nullable DeferredValue findDeferred(byte[] key) {
+            return storage.stateStore().findDeferred(resolveQualifiedName(), key);
         }
 
         /**

@@ -9,6 +9,7 @@ import kvctl.node.kv.command.RestoreCommand;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.KeyEvent;
+import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.raft.Invariant;
@@ -104,7 +105,14 @@ final class KeyTable {
 
     /** Returns the size of a key's row without reading it, or 0 if there is none. The key has no shard prefix. */
     int rowBytes(ShardMetadata shard, byte[] plainKey) {
-        return Math.max(0, kv.valueLength(ShardMetadata.rowKey(shard.id, plainKey)));
+        byte[] key = ShardMetadata.rowKey(shard.id, plainKey);
+        AppendedRow appended = findAppendedRow(key);
+        return appended != null ? appended.length() : Math.max(0, kv.valueLength(key));
+    }
+
+    /** Returns the row of a key, even if it has expired, if it is large and its last change was a recent append. */
+    private @Nullable AppendedRow findAppendedRow(byte[] key) {
+        return hasSeenLargeRow && kv.findDeferred(key) instanceof AppendedRow row ? row : null;
     }
 
     /** Implements {@link WriteApplier#estimateReadBytes}. */
@@ -227,7 +235,36 @@ final class KeyTable {
 
     /** Appends to the value of an existing key and keeps its TTL. The version is set as in {@link #replaceValue}. */
     void append(ShardMetadata shard, byte[] key, byte[] old, byte[] suffix) {
-        replaceRow(shard, key, old, rows.appendToRow(key, shard.version, old, suffix));
+        if (old.length > MemoryBudget.MAX_SMALL_BYTES) {
+            append(shard, key, new AppendedRow(key, old), suffix);
+        } else {
+            replaceRow(shard, key, old, rows.appendToRow(key, shard.version, old, suffix));
+        }
+    }
+
+    /**
+     * Appends to a value that is still an {@link AppendedRow}, without reading it, and gives it the shard's next version.
+     *
+     * @return the new size of the value, or -1 if nothing has changed and the caller must read the row
+     */
+    int tryExtendAppendedRow(ShardMetadata shard, byte[] key, byte[] suffix) {
+        AppendedRow old = findAppendedRow(key);
+        if (old == null
+                || shard.isExpired(old.expiryMs())
+                || old.valueBytes() + suffix.length > Limits.MAX_VALUE_BYTES) {
+            return -1;
+        }
+        shard.version++;
+        append(shard, key, old, suffix);
+        return old.valueBytes() + suffix.length;
+    }
+
+    private void append(ShardMetadata shard, byte[] key, AppendedRow old, byte[] suffix) {
+        AppendedRow row = old.append(rows, shard.version, suffix);
+        kv.putDeferred(key, row);
+        ShardCounts.remove(shard, key, old.length());
+        ShardCounts.add(shard, key, row.length());
+        events.addPut(shard, key, row);
     }
 
     private void replaceRow(ShardMetadata shard, byte[] key, byte @Nullable [] old, byte[] row) {

@@ -86,12 +86,19 @@ public final class WatchEventBuffer {
         int valueStart;
         int valueEnd;
 
+        /** The row that has the value instead of {@link #valueArray}. */
+        @Nullable
+        AppendedRow appendedRow;
+
         byte[] key() {
             return Arrays.copyOfRange(keyArray, keyStart, keyEnd);
         }
 
         KeyEvent toKeyEvent() {
-            return new KeyEvent(kind, key(), Arrays.copyOfRange(valueArray, valueStart, valueEnd), version);
+            byte[] value = appendedRow == null
+                    ? Arrays.copyOfRange(valueArray, valueStart, valueEnd)
+                    : KvRowCodec.value(appendedRow.bytes());
+            return new KeyEvent(kind, key(), value, version);
         }
     }
 
@@ -145,21 +152,39 @@ public final class WatchEventBuffer {
      * @param row an array that contains the value, starting at {@code valueOffset}
      */
     void add(ShardMetadata shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueOffset, long version) {
-        BufferedEvent buffered = unusedEvents.isEmpty() ? new BufferedEvent() : unusedEvents.pop();
-        buffered.shard = shard.local.events;
-        buffered.shardId = shard.id;
-        buffered.kind = kind;
-        buffered.version = version;
-        buffered.sizeBytes = EVENT_OVERHEAD_BYTES + rowKey.length + row.length;
-        buffered.keyArray = rowKey;
-        buffered.keyStart = ShardMetadata.PREFIX_BYTES;
-        buffered.keyEnd = rowKey.length;
+        BufferedEvent buffered = createEvent(shard, kind, rowKey, row.length, version);
         buffered.valueArray = row;
         buffered.valueStart = valueOffset;
         buffered.valueEnd = row.length;
         if (rowKey.length + row.length <= MAX_COPIED_BYTES) {
             moveToChunk(buffered);
         }
+        addNewest(buffered);
+    }
+
+    /** Records an append with the shard's current version. The value is built only if a watch reads the event. */
+    void addPut(ShardMetadata shard, byte[] rowKey, AppendedRow row) {
+        BufferedEvent buffered = createEvent(shard, KeyEvent.Kind.PUT, rowKey, row.length(), shard.version);
+        buffered.appendedRow = row;
+        buffered.valueArray = rowKey; // Releases the chunk of a reused event.
+        addNewest(buffered);
+    }
+
+    private BufferedEvent createEvent(
+            ShardMetadata shard, KeyEvent.Kind kind, byte[] rowKey, int rowBytes, long version) {
+        BufferedEvent buffered = unusedEvents.isEmpty() ? new BufferedEvent() : unusedEvents.pop();
+        buffered.shard = shard.local.events;
+        buffered.shardId = shard.id;
+        buffered.kind = kind;
+        buffered.version = version;
+        buffered.sizeBytes = EVENT_OVERHEAD_BYTES + rowKey.length + rowBytes;
+        buffered.keyArray = rowKey;
+        buffered.keyStart = ShardMetadata.PREFIX_BYTES;
+        buffered.keyEnd = rowKey.length;
+        return buffered;
+    }
+
+    private void addNewest(BufferedEvent buffered) {
         buffered.shard.addNewest(buffered);
         if (newestEvent == null) {
             oldestEvent = buffered;
@@ -170,7 +195,7 @@ public final class WatchEventBuffer {
         bytes += buffered.sizeBytes;
         totalAddedBytes += buffered.sizeBytes;
         if (buffered.shard.listener != null) {
-            buffered.shard.listener.onEvent(kind, buffered.key(), version);
+            buffered.shard.listener.onEvent(buffered.kind, buffered.key(), buffered.version);
         }
         while (bytes > (isWatched ? WATCHED_CAPACITY_FACTOR : 1) * baseCapacityBytes && oldestEvent != newestEvent) {
             evictOldest();

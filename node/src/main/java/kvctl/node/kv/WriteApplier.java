@@ -269,6 +269,10 @@ public final class WriteApplier {
             keys.put(shard, key, write.value());
             return new CachedWriteResult(CachedWriteResult.WRITTEN, shard.version, index, write.value().length);
         }
+        int extendedBytes = write.op() == Op.APPEND ? keys.tryExtendAppendedRow(shard, key, write.value()) : -1;
+        if (extendedBytes >= 0) {
+            return new CachedWriteResult(CachedWriteResult.WRITTEN, shard.version, index, extendedBytes);
+        }
         byte[] old = keys.readForUpdate(shard, key);
         long version = shard.keyVersionOf(old);
         boolean conditionHolds = switch (write.op()) {

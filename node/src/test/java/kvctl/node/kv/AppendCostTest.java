@@ -20,9 +20,8 @@ final class AppendCostTest {
     private static final int VALUE_BYTES = 1 << 20;
 
     @Test
-    void appendCopiesTheValueOnce() {
-        assertThat(countCopies(id -> encodeWrite(appendRequest(id, "key", "!"))))
-                .isEqualTo(1);
+    void appendDoesNotCopyTheValue() {
+        assertThat(countCopies(id -> encodeWrite(appendRequest(id, "key", "!")))).isZero();
     }
 
     @Test

@@ -1,6 +1,7 @@
 package kvctl.storage.memtable;
 
 import java.util.Arrays;
+import kvctl.storage.common.DeferredValue;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -68,6 +69,13 @@ final class RowCache {
         } else if (updateIn(newer, table, key, hash, value) || updateIn(older, table, key, hash, value)) {
             evictIfFull();
         }
+    }
+
+    /** Replaces the value that {@link #update} has just stored for a row. */
+    void replaceIfPresent(String table, byte[] key, int hash, DeferredValue value) {
+        newer.replaceIfPresent(table, key, hash, value);
+        older.replaceIfPresent(table, key, hash, value);
+        evictIfFull();
     }
 
     private static boolean updateIn(RowMap generation, String table, byte[] key, int hash, byte[] value) {

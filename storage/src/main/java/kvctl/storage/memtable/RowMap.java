@@ -11,7 +11,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import kvctl.platform.SystemRandom;
+import kvctl.storage.common.DeferredValue;
 import kvctl.storage.engine.Tombstone;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A hash map from a table and a key to a value or a {@link Tombstone#VALUE}. It copies the rows into a few large arrays, so
@@ -53,7 +55,7 @@ final class RowMap {
 
     private final ChunkPool pool;
     private final List<byte[]> chunks = new ArrayList<>(List.of(new byte[FIRST_CHUNK_BYTES]));
-    private final List<byte[]> largeValues = new ArrayList<>();
+    private final List<DeferredValue> largeValues = new ArrayList<>();
     private final List<String> tableNames = new ArrayList<>();
     private final Map<String, Integer> tableIds = new HashMap<>();
 
@@ -63,6 +65,13 @@ final class RowMap {
     private int rowCount;
     private int lastChunkUsedBytes;
     private long sizeBytes;
+
+    private record BuiltValue(byte[] bytes) implements DeferredValue {
+        @Override
+        public int length() {
+            return bytes.length;
+        }
+    }
 
     RowMap(ChunkPool pool) {
         this.pool = pool;
@@ -111,13 +120,8 @@ final class RowMap {
     /** Replaces the value of a row, in place if it fits. */
     void setValue(int row, byte[] value) {
         int capacity = readField(row, VALUE_CAPACITY);
-        if (capacity == BY_REFERENCE) {
-            sizeBytes += value.length - largeValues.set(readField(row, VALUE_ADDRESS), value).length;
-        } else if (value.length > MAX_COPIED_VALUE_BYTES) {
-            writeField(row, VALUE_ADDRESS, largeValues.size());
-            writeField(row, VALUE_CAPACITY, BY_REFERENCE);
-            largeValues.add(value);
-            sizeBytes += value.length;
+        if (capacity == BY_REFERENCE || value.length > MAX_COPIED_VALUE_BYTES) {
+            setReference(row, new BuiltValue(value));
         } else {
             if (value.length > capacity) {
                 writeField(row, VALUE_ADDRESS, allocate(value.length));
@@ -127,6 +131,35 @@ final class RowMap {
             System.arraycopy(value, 0, chunkOf(address), offsetOf(address), value.length);
         }
         writeField(row, VALUE_LENGTH, value == Tombstone.VALUE ? -1 : value.length);
+    }
+
+    /** Replaces the value of a row if the map contains it, without building the value. */
+    void replaceIfPresent(String table, byte[] key, int hash, DeferredValue value) {
+        int row = find(table, key, hash);
+        if (row != NO_ROW) {
+            setReference(row, value);
+            writeField(row, VALUE_LENGTH, value.length());
+        }
+    }
+
+    private void setReference(int row, DeferredValue value) {
+        if (readField(row, VALUE_CAPACITY) == BY_REFERENCE) {
+            sizeBytes -= largeValues.set(readField(row, VALUE_ADDRESS), value).length();
+        } else {
+            writeField(row, VALUE_ADDRESS, largeValues.size());
+            writeField(row, VALUE_CAPACITY, BY_REFERENCE);
+            largeValues.add(value);
+        }
+        sizeBytes += value.length();
+    }
+
+    /** Returns the value of a row without building it, or null if the row is missing or its value was copied. */
+    @Nullable
+    DeferredValue findReference(String table, byte[] key) {
+        int row = find(table, key, hash(table, key));
+        return row != NO_ROW && readField(row, VALUE_CAPACITY) == BY_REFERENCE
+                ? largeValues.get(readField(row, VALUE_ADDRESS))
+                : null;
     }
 
     byte[] key(int row) {
@@ -142,7 +175,7 @@ final class RowMap {
             return Tombstone.VALUE;
         }
         return readField(row, VALUE_CAPACITY) == BY_REFERENCE
-                ? largeValues.get(address)
+                ? largeValues.get(address).bytes()
                 : Arrays.copyOfRange(chunkOf(address), offsetOf(address), offsetOf(address) + length);
     }
 

@@ -12,6 +12,7 @@ import java.util.function.Supplier;
 import kvctl.raft.RaftStore.WritePressure;
 import kvctl.storage.common.BackgroundTask;
 import kvctl.storage.common.CodeProbe;
+import kvctl.storage.common.DeferredValue;
 import kvctl.storage.common.DiskWaitTimer;
 import kvctl.storage.common.Prefetch;
 import kvctl.storage.common.RowCursor;
@@ -223,11 +224,29 @@ public final class StateStore {
         store(table, key, value, false);
     }
 
+    /** Stores a value that is built later. It counts with its full size, because any read may build it. */
+    public void putDeferred(String table, byte[] key, DeferredValue value) {
+        store(table, key, Tombstone.VALUE, false);
+        recordChange(value.length());
+        int hash = RowMap.hash(table, key);
+        cache.replaceIfPresent(table, key, hash, value);
+        active.rows().replaceIfPresent(table, key, hash, value);
+    }
+
+    /** Implements {@code GroupTables.Table.findDeferred}. */
+    public @Nullable DeferredValue findDeferred(String table, byte[] key) {
+        return active.rows().findReference(table, key);
+    }
+
+    private void recordChange(int bytes) {
+        schedule.recordChange(bytes);
+        bytesSinceMaintenance += bytes;
+        transactionBytes += bytes;
+    }
+
     private int store(String table, byte[] key, byte[] value, boolean isBlind) {
         int hash = RowMap.hash(table, key);
-        schedule.recordChange(key.length + value.length);
-        bytesSinceMaintenance += key.length + value.length;
-        transactionBytes += key.length + value.length;
+        recordChange(key.length + value.length);
         cache.update(table, key, hash, value);
         return active.put(table, key, hash, value, isBlind);
     }
