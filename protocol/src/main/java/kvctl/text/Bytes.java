@@ -82,25 +82,37 @@ public final class Bytes {
      */
     public static String toPrintable(byte[] bytes, boolean multiline) {
         StringBuilder out = new StringBuilder(bytes.length);
-        ByteBuffer buffer = ByteBuffer.wrap(bytes);
-        while (buffer.hasRemaining()) {
-            int offset = buffer.position();
-            int length = utf8SequenceLength(bytes, offset);
-            int c = length == 0 ? -1 : new String(bytes, offset, length, StandardCharsets.UTF_8).codePointAt(0);
-            boolean isPrintable = c >= 0
-                    && (!Character.isISOControl(c) || multiline && (c == '\n' || c == '\t'))
-                    && !isBidiOrLayoutControl(c);
-            int consumed = Math.max(1, length);
-            if (isPrintable) {
-                out.appendCodePoint(c);
-            } else {
-                for (int i = 0; i < consumed; i++) {
-                    appendHexEscape(out, bytes[offset + i]);
-                }
+        for (int offset = 0; offset < bytes.length; ) {
+            int end = offset;
+            while (end < bytes.length && bytes[end] >= ' ' && bytes[end] <= '~') {
+                end++;
             }
-            buffer.position(offset + consumed);
+            if (end > offset) {
+                out.append(new String(bytes, offset, end - offset, StandardCharsets.UTF_8));
+                offset = end;
+            } else {
+                offset += appendPrintableCharacter(out, bytes, offset, multiline);
+            }
         }
         return out.toString();
+    }
+
+    /** Appends the character at {@code offset} or its escape, and returns the number of bytes consumed. */
+    private static int appendPrintableCharacter(StringBuilder out, byte[] bytes, int offset, boolean multiline) {
+        int length = utf8SequenceLength(bytes, offset);
+        int c = length == 0 ? -1 : new String(bytes, offset, length, StandardCharsets.UTF_8).codePointAt(0);
+        boolean isPrintable = c >= 0
+                && (!Character.isISOControl(c) || multiline && (c == '\n' || c == '\t'))
+                && !isBidiOrLayoutControl(c);
+        int consumed = Math.max(1, length);
+        if (isPrintable) {
+            out.appendCodePoint(c);
+        } else {
+            for (int i = 0; i < consumed; i++) {
+                appendHexEscape(out, bytes[offset + i]);
+            }
+        }
+        return consumed;
     }
 
     /**

@@ -155,28 +155,42 @@ public final class JsonWriter {
 
     private void appendQuoted(String value) {
         buffer.append('"');
-        for (int i = 0; i < value.length(); i++) {
-            char c = value.charAt(i);
-            switch (c) {
-                case '"', '\\' -> buffer.append('\\').append(c);
-                case '\n' -> buffer.append("\\n");
-                case '\r' -> buffer.append("\\r");
-                case '\t' -> buffer.append("\\t");
-                default -> {
-                    if (c < 0x20 || c == 0x7f) {
-                        buffer.append("\\u00")
-                                .append(Bytes.HEX_DIGITS.charAt(c >> 4))
-                                .append(Bytes.HEX_DIGITS.charAt(c & 15));
-                    } else {
-                        buffer.append(c);
-                    }
-                }
+        for (int start = 0; start < value.length(); ) {
+            int limit = Math.min(value.length(), start + LargeValues.SLICE_BYTES);
+            if (limit < value.length() && Character.isLowSurrogate(value.charAt(limit))) {
+                limit++;
             }
-            if (overflow != null && buffer.length() > LargeValues.SLICE_BYTES && !Character.isHighSurrogate(c)) {
+            int end = start;
+            while (end < limit && !needsEscape(value.charAt(end))) {
+                end++;
+            }
+            buffer.append(value.substring(start, end));
+            if (end < limit) {
+                appendEscape(value.charAt(end++));
+            }
+            start = end;
+            if (overflow != null && buffer.length() > LargeValues.SLICE_BYTES) {
                 overflow.print(takeBufferedText());
             }
         }
         buffer.append('"');
+    }
+
+    private static boolean needsEscape(char c) {
+        return c < 0x20 || c == '"' || c == '\\' || c == 0x7f;
+    }
+
+    private void appendEscape(char c) {
+        switch (c) {
+            case '"', '\\' -> buffer.append('\\').append(c);
+            case '\n' -> buffer.append("\\n");
+            case '\r' -> buffer.append("\\r");
+            case '\t' -> buffer.append("\\t");
+            default ->
+                buffer.append("\\u00")
+                        .append(Bytes.HEX_DIGITS.charAt(c >> 4))
+                        .append(Bytes.HEX_DIGITS.charAt(c & 15));
+        }
     }
 
     /** Returns and clears the buffered text. Subsequent calls continue the same JSON value. */

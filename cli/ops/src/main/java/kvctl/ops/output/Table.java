@@ -201,11 +201,15 @@ final class Table {
         String[] cells = row.cells;
         StringBuilder line = new StringBuilder();
         int used = 0;
+        int lastColumn = cells.length - 1;
+        while (lastColumn > 0 && !isColumnVisible(lastColumn)) {
+            lastColumn--;
+        }
         for (int i = 0; i < cells.length; i++) {
             if (!isColumnVisible(i)) {
                 continue;
             }
-            boolean last = IntStream.range(i + 1, cells.length).noneMatch(this::isColumnVisible);
+            boolean last = i == lastColumn;
             if (row.largeValues[i] != null) {
                 appendToBuffer(line.toString());
                 appendLargeValue(row.largeValues[i]);
