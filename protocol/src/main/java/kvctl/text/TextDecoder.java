@@ -91,6 +91,11 @@ public final class TextDecoder extends Reader {
         int count = error == null ? decoder.read(target, from, length) : 0;
         for (int i = 0; i < count; i++) {
             char c = target[from + i];
+            if (c > ',' && c != INVALID) { // Most characters need none of the checks.
+                column++;
+                previous = c;
+                continue;
+            }
             if (c == 0 && (line == 1 || !isTable) || c == INVALID && !Character.isHighSurrogate(previous)) {
                 String problem = c == 0
                         ? "there is a NUL character, as in UTF-16 without a byte order mark or in a binary file"

@@ -3,6 +3,7 @@ package kvctl.ops;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
@@ -38,7 +39,7 @@ public final class RequestPipeline<T> {
     private @Nullable RuntimeException failure;
     private boolean hasUnknownOutcome;
 
-    private record PendingRequest<T>(T label, ByteBuffer key, CompletableFuture<Result> response) {}
+    private record PendingRequest<T>(T label, List<ByteBuffer> keys, CompletableFuture<Result> response) {}
 
     /**
      * Creates an empty pipeline.
@@ -58,15 +59,24 @@ public final class RequestPipeline<T> {
      * @return false if the request was not sent because an earlier one failed
      */
     public boolean send(T label, byte[] key, long size, Supplier<CompletableFuture<Result>> request) {
-        ByteBuffer keyBuffer = ByteBuffer.wrap(key);
-        while (!window.canSend(size) || inFlightKeys.contains(keyBuffer)) {
+        return send(label, List.of(ByteBuffer.wrap(key)), size, request);
+    }
+
+    /** Sends a request for several keys, which changes the version of their shard once. */
+    public boolean send(T label, List<ByteBuffer> keys, long size, Supplier<CompletableFuture<Result>> request) {
+        while (!window.canSend(size)) {
             awaitOldestResponse();
+        }
+        for (ByteBuffer key : keys) {
+            while (inFlightKeys.contains(key)) {
+                awaitOldestResponse();
+            }
         }
         if (failure != null) {
             return false;
         }
-        inFlightKeys.add(keyBuffer);
-        inFlight.add(new PendingRequest<>(label, keyBuffer, request.get()));
+        inFlightKeys.addAll(keys);
+        inFlight.add(new PendingRequest<>(label, keys, request.get()));
         window.recordRequest(size, clock.nowNs());
         return true;
     }
@@ -85,7 +95,7 @@ public final class RequestPipeline<T> {
 
     private void awaitOldestResponse() {
         PendingRequest<T> first = inFlight.remove();
-        inFlightKeys.remove(first.key());
+        first.keys().forEach(inFlightKeys::remove);
         Result result;
         try {
             result = connection.await(first.response());

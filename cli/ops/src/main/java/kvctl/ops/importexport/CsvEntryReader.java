@@ -78,7 +78,7 @@ final class CsvEntryReader implements EntryReader {
             }
             List<String> cells = readRow();
             text.rejectTruncatedExport();
-            if (cells.stream().allMatch(String::isBlank)) {
+            if (cells.getFirst().isBlank() && cells.stream().allMatch(String::isBlank)) {
                 continue; // Spreadsheets often write rows that contain only empty cells.
             }
             String ttl = extractTtl(cells);
@@ -232,6 +232,7 @@ final class CsvEntryReader implements EntryReader {
             }
             needsQuotes |= c == '"' || c == dialect.separator() || c == '\n' || c == '\r';
             text.appendToCell(cell, c, start);
+            text.appendPlainRunToCell(cell, '"'); // It stops at a tab, the only separator that matters below.
         }
         skipPadding();
         if (!text.isAtLineEnd() && text.peek() != dialect.separator()) {
@@ -273,6 +274,7 @@ final class CsvEntryReader implements EntryReader {
                 };
             }
             text.appendToCell(cell, c, start);
+            text.appendPlainRunToCell(cell, dialect.separator());
         }
         return cell.toString();
     }

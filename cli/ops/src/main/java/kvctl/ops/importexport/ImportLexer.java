@@ -101,6 +101,7 @@ public final class ImportLexer extends SourceReader {
         StringBuilder rest = new StringBuilder();
         while (!isAtLineEnd()) {
             appendToCell(rest, next(), start);
+            appendPlainRunToCell(rest, '\n');
         }
         return rest.toString();
     }
@@ -159,7 +160,7 @@ public final class ImportLexer extends SourceReader {
         cell.append((char) c);
     }
 
-    /** Appends some or all of the following characters that have no special meaning in an unquoted cell. */
+    /** Appends some or all of the following characters that have no special meaning in a cell. */
     void appendPlainRunToCell(StringBuilder cell, char separator) {
         appendPlainCharacters(cell, separator, MAX_CELL_CHARS - cell.length());
     }

@@ -1,6 +1,7 @@
 package kvctl.cli.command.importexport;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.Reader;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
@@ -11,24 +12,20 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.ops.CancellableInputStream;
 import kvctl.ops.CancelledException;
-import kvctl.ops.ClusterConnection;
 import kvctl.ops.KeyProgress;
-import kvctl.ops.RequestPipeline;
-import kvctl.ops.data.KeyOperations;
-import kvctl.ops.data.WriteRequest;
 import kvctl.ops.importexport.FormatDetector;
 import kvctl.ops.importexport.ImportEntry;
 import kvctl.ops.importexport.ImportOverrides;
 import kvctl.ops.importexport.ImportParser;
+import kvctl.ops.importexport.ImportWriter;
 import kvctl.ops.output.Column;
 import kvctl.ops.output.OutputFormat;
 import kvctl.ops.output.ResultRow;
-import kvctl.protocol.Ack;
-import kvctl.protocol.Op;
 import kvctl.text.Suggestion;
 import kvctl.text.Text;
 import kvctl.text.TextDecoder;
@@ -40,7 +37,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * Implements {@code kvctl import}, which stores the entries of a text file with pipelined puts. A regular file is
+ * Implements {@code kvctl import}, which stores the entries of a text file with pipelined writes. A regular file is
  * validated completely before the first write; a stream is written as it is read.
  */
 @Command(
@@ -144,9 +141,10 @@ public final class ImportKeysCommand implements Callable<Integer> {
         boolean isFile = !isStdin && Files.isRegularFile(Path.of(file));
         long found = 0;
         if (isFile || dryRun) {
-            found = readEntries(options, entry -> true);
+            found = readEntries(options, UnaryOperator.identity(), entry -> true);
         }
         if (!dryRun) {
+            parser = new ImportParser(keepsLast || isFile); // A file has been checked for duplicate keys.
             writeEntries(options, isFile ? found : KeyProgress.UNKNOWN_TOTAL);
         }
         printSummary(dryRun ? found : written);
@@ -175,22 +173,18 @@ public final class ImportKeysCommand implements Callable<Integer> {
         shell.session()
                 .applySettings(
                         shell.settings().withTimeout(shell.settings().timeoutOrDefault(DEFAULT_REQUEST_TIMEOUT_MS)));
-        ClusterConnection connection = shell.keyValueConnection();
-        KeyOperations keys = new KeyOperations(shell, connection);
-        RequestPipeline<Integer> pipeline =
-                new RequestPipeline<>(connection, shell.clock(), (line, result) -> written++);
-        Ack ack = shell.settings().ack();
+        ImportWriter writer = new ImportWriter(shell, shell.settings().ack());
         shell.cancellation().setInFlightWrite("import of " + options.file());
         try (KeyProgress progress = new KeyProgress(shell, "written")) {
-            readEntries(options, entry -> {
-                progress.updateOnTerminal(written, totalKeys);
-                WriteRequest write = new WriteRequest(Op.PUT, entry.key(), 0, entry.value(), null, ack, entry.ttlMs());
-                return pipeline.send(entry.line(), entry.key(), entry.value().length, () -> keys.sendWrite(write));
+            readEntries(options, writer::sendWhenIdle, entry -> {
+                progress.updateOnTerminal(writer.writtenEntries(), totalKeys);
+                return writer.add(entry);
             });
-            pipeline.awaitAll();
+            writer.finish();
         } catch (KvException | UserException e) {
-            pipeline.awaitAll();
-            if (pipeline.failure() == null) { // Otherwise an earlier line has failed, which is reported below.
+            writer.finish();
+            written = writer.writtenEntries();
+            if (writer.failure() == null) { // Otherwise an earlier line has failed, which is reported below.
                 UserException error = shell.errorReporter().toUserException(e);
                 throw totalKeys != KeyProgress.UNKNOWN_TOTAL
                         ? error
@@ -200,14 +194,15 @@ public final class ImportKeysCommand implements Callable<Integer> {
         } catch (CancelledException e) {
             String hint = String.format(
                     "at least %,d %s written so far; it is safe to import the same input again",
-                    written, Words.pluralize(written, "key"));
+                    writer.writtenEntries(), Words.pluralize(writer.writtenEntries(), "key"));
             throw shell.cancellation().cancelledWriteError("import of " + options.file(), hint, e);
         } finally {
+            written = writer.writtenEntries();
             shell.cancellation().setInFlightWrite(null);
-            shell.errorReporter().setMayHaveTakenEffect(written > 0 || pipeline.hasUnknownOutcome());
+            shell.errorReporter().setMayHaveTakenEffect(writer.mayHaveWritten());
         }
-        if (pipeline.failure() != null) {
-            throw addImportProgressToError(options, pipeline.failedRequestLabel(), pipeline.failure());
+        if (writer.failure() != null) {
+            throw addImportProgressToError(options, writer.failedLine(), writer.failure());
         }
     }
 
@@ -233,8 +228,9 @@ public final class ImportKeysCommand implements Callable<Integer> {
     }
 
     /** Parses the input, passes each entry to {@code consumer} until it returns false, and returns the number accepted. */
-    private long readEntries(FormatDetector.FormatOptions options, Predicate<ImportEntry> consumer) {
-        return parser.parse(() -> openInput(options), options, entry -> {
+    private long readEntries(
+            FormatDetector.FormatOptions options, UnaryOperator<InputStream> filter, Predicate<ImportEntry> consumer) {
+        return parser.parse(() -> openInput(options, filter), options, entry -> {
             checkTtlSupported(entry);
             return consumer.test(entry);
         });
@@ -251,11 +247,11 @@ public final class ImportKeysCommand implements Callable<Integer> {
         }
     }
 
-    private Reader openInput(FormatDetector.FormatOptions options) throws IOException {
+    private Reader openInput(FormatDetector.FormatOptions options, UnaryOperator<InputStream> filter) throws IOException {
         Charset charset = options.isPropertiesFormat() ? StandardCharsets.ISO_8859_1 : StandardCharsets.UTF_8;
         boolean isStdin = file == null || file.equals("-");
-        return new TextDecoder(
-                isStdin ? shell.console().in() : CancellableInputStream.open(shell, Path.of(file)), charset);
+        InputStream input = isStdin ? shell.console().in() : CancellableInputStream.open(shell, Path.of(file));
+        return new TextDecoder(filter.apply(input), charset);
     }
 
     /** Supplies the values of {@code --format} for tab completion. */

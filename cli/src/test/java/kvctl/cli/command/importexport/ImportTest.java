@@ -8,20 +8,29 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.PipedInputStream;
+import java.io.PipedOutputStream;
 import java.io.StringReader;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import java.util.zip.GZIPOutputStream;
 import kvctl.cli.FakeNode;
 import kvctl.cli.FakeNodeTestBase;
+import kvctl.cli.Main;
+import kvctl.cli.TestConsole;
 import kvctl.ops.importexport.FormatDetector;
 import kvctl.ops.importexport.ImportLexer;
 import kvctl.ops.importexport.ImportParser;
+import kvctl.ops.output.Console;
+import kvctl.protocol.Limits;
 import kvctl.text.UserException;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
@@ -435,6 +444,41 @@ final class ImportTest extends FakeNodeTestBase {
             assertRejected("{\"key\":\"a\",\"value\":" + value + "}", "1:");
             assertThat(kv.err()).doesNotContain("`", "Feature", "Source");
         }
+    }
+
+    @Test
+    void batchThatReplacesTooManyLargeValuesIsSplit() throws IOException {
+        kv.in = new byte[Limits.MAX_TXN_ACCESSED_BYTES / 4];
+        for (int i = 1_000; i < 1_004; i++) {
+            assertThat(kv.run("put", "{k}" + i, "-")).as(kv.err()).isZero();
+        }
+        Path file = Files.write(
+                dir.resolve("keys"),
+                IntStream.range(0, 1_010).mapToObj(i -> "{k}" + i + " new").toList());
+
+        assertThat(kv.run("import", file.toString(), "--format", "lines")).as(kv.err()).isZero();
+        kv.run("get", "{k}1000", "{k}1003", "{k}1009");
+        assertThat(kv.out()).isEqualTo("new\nnew\nnew\n");
+    }
+
+    @Test
+    void batchedEntriesAreWrittenWhileTheStreamIsIdle() throws Exception {
+        PipedOutputStream writer = new PipedOutputStream();
+        Console console =
+                new Console(new PipedInputStream(writer, 1 << 16), kv.outBytes, kv.errBytes, kv.terminals, kv.env);
+        FutureTask<Integer> command = new FutureTask<>(() -> Main.run(console, "import", "-", "--format", "lines"));
+        try (writer) {
+            for (int i = 0; i < 1_010; i++) {
+                writer.write(("k" + i + " v\n").getBytes(UTF_8));
+            }
+            Thread.ofPlatform().start(command);
+            Awaitility.await().atMost(Duration.ofMinutes(1)).until(() -> {
+                TestConsole reader = new TestConsole();
+                reader.env.putAll(kv.env);
+                return reader.run("get", "k1009") == 0;
+            });
+        }
+        assertThat(command.get()).as(kv.err()).isZero();
     }
 
     @Test
