@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  * A socket channel to which the node loop can write without waking the network thread. The wake-up would cost more than
  * a small write, and every put needs three writes in a row: the entry, its acknowledgement and the response.
  *
- * <p>A direct write bypasses the pipeline, so this class must not be used with TLS. It never blocks, and its bytes are
- * never interleaved with those of a flush through the pipeline.
+ * <p>A direct write bypasses the pipeline, so with TLS it is encrypted by the {@link DirectWriteSslHandler} first. It
+ * never blocks, and its bytes are never interleaved with those of a flush through the pipeline.
  */
 public final class DirectWriteChannel extends NioSocketChannel {
     /** The size limit of a direct write. Larger writes would delay the node loop, and gain little. */
@@ -35,6 +35,12 @@ public final class DirectWriteChannel extends NioSocketChannel {
 
     /** A listening socket whose accepted connections support direct writes. */
     public static final class Acceptor extends NioServerSocketChannel {
+        private final boolean requiresTls;
+
+        public Acceptor(boolean requiresTls) {
+            this.requiresTls = requiresTls;
+        }
+
         @Override
         protected int doReadMessages(List<Object> accepted) throws IOException {
             SocketChannel socket = javaChannel().accept();
@@ -42,7 +48,7 @@ public final class DirectWriteChannel extends NioSocketChannel {
                 return 0;
             }
             try {
-                accepted.add(new DirectWriteChannel(this, socket));
+                accepted.add(new DirectWriteChannel(this, socket, requiresTls));
             } catch (RuntimeException | OutOfMemoryError e) {
                 socket.close();
                 throw e;
@@ -59,10 +65,15 @@ public final class DirectWriteChannel extends NioSocketChannel {
 
     private boolean isPipelineWriteIncomplete;
 
-    public DirectWriteChannel() {}
+    private final boolean requiresTls;
 
-    private DirectWriteChannel(Channel parent, SocketChannel socket) {
+    public DirectWriteChannel(boolean requiresTls) {
+        this.requiresTls = requiresTls;
+    }
+
+    private DirectWriteChannel(Channel parent, SocketChannel socket, boolean requiresTls) {
         super(parent, socket);
+        this.requiresTls = requiresTls;
     }
 
     /** Tries to write the first {@code length} bytes on the calling thread. The caller may then reuse the array. */
@@ -74,22 +85,38 @@ public final class DirectWriteChannel extends NioSocketChannel {
             if (remainder != null || isPipelineWriteIncomplete) {
                 return Outcome.REJECTED;
             }
-            int writtenBytes;
+            ByteBuffer source;
             try {
-                writtenBytes = javaChannel().write(ByteBuffer.wrap(bytes, 0, length));
+                source = encryptIfRequired(ByteBuffer.wrap(bytes, 0, length));
+                if (source == null) {
+                    return Outcome.REJECTED;
+                }
+                javaChannel().write(source);
             } catch (IOException | OutOfMemoryError e) {
                 // The socket is broken, or the JDK has no direct memory for its copy of the bytes. The write through
-                // the pipeline handles both cases by closing the connection if it fails too.
+                // the pipeline handles both cases by closing the connection if it fails too. A TLS connection cannot
+                // continue after a missing record.
+                if (requiresTls) {
+                    close();
+                }
                 return Outcome.REJECTED;
             }
-            if (writtenBytes == length) {
+            if (!source.hasRemaining()) {
                 return Outcome.WRITTEN;
             }
-            remainder = ByteBuffer.wrap(Arrays.copyOfRange(bytes, writtenBytes, length));
+            remainder = ByteBuffer.wrap(Arrays.copyOfRange(source.array(), source.position(), source.limit()));
             return Outcome.PARTLY_WRITTEN;
         } finally {
             writeLock.unlock();
         }
+    }
+
+    private @Nullable ByteBuffer encryptIfRequired(ByteBuffer plain) throws IOException {
+        if (!requiresTls) {
+            return plain;
+        }
+        DirectWriteSslHandler tls = pipeline().get(DirectWriteSslHandler.class);
+        return tls == null ? null : tls.tryEncrypt(this, plain);
     }
 
     @Override

@@ -4,7 +4,6 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.DefaultMaxMessagesRecvByteBufAllocator;
-import io.netty.handler.ssl.SslHandler;
 import java.util.concurrent.Executor;
 import javax.net.ssl.SSLEngine;
 
@@ -13,7 +12,7 @@ import javax.net.ssl.SSLEngine;
  * wait for memory then holds one decrypted record, and not also the start of the next one in a buffer of twice that
  * size. Ciphertext that it does hold is charged to the {@link ConnectionAccount} (HAZARDS A1).
  */
-public final class RecordAlignedSslHandler extends SslHandler {
+public final class RecordAlignedSslHandler extends DirectWriteSslHandler {
     private static final int HEADER_BYTES = 5;
     private static final int LENGTH_OFFSET = 3;
 
@@ -48,7 +47,7 @@ public final class RecordAlignedSslHandler extends SslHandler {
     }
 
     RecordAlignedSslHandler(SSLEngine engine, Executor handshakeExecutor, ConnectionAccount account) {
-        super(engine, false, handshakeExecutor);
+        super(engine, handshakeExecutor);
         this.account = account;
     }
 

@@ -8,8 +8,6 @@ import io.netty.channel.ChannelPipeline;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.SimpleChannelInboundHandler;
-import io.netty.channel.socket.nio.NioSocketChannel;
-import io.netty.handler.ssl.SslHandler;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.util.List;
@@ -34,6 +32,7 @@ import kvctl.node.loop.MonotonicClock;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.memory.MemoryShare;
 import kvctl.node.net.DirectWriteChannel;
+import kvctl.node.net.DirectWriteSslHandler;
 import kvctl.node.net.FrameDecoder;
 import kvctl.node.net.FrameEncoder;
 import kvctl.node.net.NodeConnector;
@@ -499,8 +498,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 return;
             }
             connecting = true;
-            ChannelFactory<Channel> channelFactory =
-                    self.tls() == null ? DirectWriteChannel::new : NioSocketChannel::new;
+            ChannelFactory<Channel> channelFactory = () -> new DirectWriteChannel(self.tls() != null);
             Bootstrap bootstrap = new Bootstrap().channelFactory(channelFactory);
             new NodeConnector(bootstrap, eventLoop, this::addHandlers, this::onConnectFailed)
                     .start(resolver, peer.host(), peer.port());
@@ -512,7 +510,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 pipeline.addLast(PartitionFilter.forOutboundConnection(faults, peer.id()));
             }
             if (self.tls() != null) {
-                pipeline.addLast(new SslHandler(self.tls().dialling(peer.host(), peer.port())));
+                pipeline.addLast(new DirectWriteSslHandler(self.tls().dialling(peer.host(), peer.port())));
             }
             pipeline.addLast(new FrameDecoder(HELLO_TIMEOUT_MS), new FrameEncoder(), new HandshakeHandler(this));
         }

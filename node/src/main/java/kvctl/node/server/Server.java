@@ -252,8 +252,7 @@ public final class Server {
     public void bind(EventLoopGroup eventLoops, Topology.Node node) throws IOException {
         InetSocketAddress address = new InetSocketAddress(node.host(), node.port());
         localUserGuard = LocalUserGuard.open(self, address);
-        ChannelFactory<NioServerSocketChannel> channelFactory =
-                self.tls() == null ? DirectWriteChannel.Acceptor::new : NioServerSocketChannel::new;
+        ChannelFactory<NioServerSocketChannel> channelFactory = () -> new DirectWriteChannel.Acceptor(self.tls() != null);
         ChannelFuture bound = new ServerBootstrap()
                 .group(eventLoops)
                 .channelFactory(channelFactory)

@@ -29,7 +29,7 @@ class DirectWriteChannelTest {
     private static final int SOCKET_BUFFER_BYTES = 4 << 10;
 
     private final EventLoopGroup networkThread = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
-    private final DirectWriteChannel channel = new DirectWriteChannel();
+    private final DirectWriteChannel channel = new DirectWriteChannel(false);
     private final MemoryShare share = new MemoryShare(Long.MAX_VALUE);
     private final OutboundQueue queue = new OutboundQueue(share);
     private final CompletableFuture<Void> networkThreadResumed = new CompletableFuture<>();
