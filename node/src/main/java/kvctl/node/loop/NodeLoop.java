@@ -195,9 +195,6 @@ public final class NodeLoop {
 
         @Override
         public void onRaftMessage(Message message) {
-            if (message instanceof Message.InstallSnapshot chunk && chunk.done()) {
-                outputs.metrics().recordEvent(NodeMetrics.CountedEvent.SNAPSHOT_RECEIVED);
-            }
             eventLog.flagIfVoteMessage(message);
         }
 

@@ -63,6 +63,9 @@ final class StateChangeLogger {
     }
 
     private void logEvent(NodeDiagnostics.Event event) {
+        if (event.kind().equals("installs")) {
+            metrics.recordEvent(NodeMetrics.CountedEvent.SNAPSHOT_RECEIVED);
+        }
         // Every node logs the faults and the shards' owners in more detail.
         if (!List.of("fault", "healed", "shards").contains(event.kind())) {
             LOG.info(
