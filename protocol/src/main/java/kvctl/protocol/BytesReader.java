@@ -152,6 +152,13 @@ public final class BytesReader {
         return Arrays.copyOfRange(bytes, position - length, position);
     }
 
+    /** Skips a byte string like {@link #bytes}, and returns a reader of it that shares this reader's array. */
+    public BytesReader slice() throws ProtocolException {
+        int length = count(1);
+        position += length;
+        return new BytesReader(bytes, position - length, position);
+    }
+
     /** Reads exactly {@code length} bytes, with no length prefix, and returns a copy of them. */
     public byte[] raw(int length) throws ProtocolException {
         requireBytes(length);

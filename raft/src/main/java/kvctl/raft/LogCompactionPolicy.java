@@ -27,6 +27,17 @@ final class LogCompactionPolicy {
         this.limits = limits;
     }
 
+    /** Returns true if no entry needs to be discarded. This is the cheap check that every iteration makes. */
+    boolean isWithinLimits(long targetBytes) {
+        countAppliedCommands(log.logStart().index(), Math.min(machine.lastApplied(), log.lastIndex()));
+        return appliedCommands <= limits.snapshotEntries() && log.sizeBytes() <= Math.min(targetBytes, maxBytes());
+    }
+
+    private long maxBytes() {
+        long maxCopyBytes = limits.snapshotBytes() / BULK_COPY_DIVISOR;
+        return bulkCopyBytes > maxCopyBytes ? maxCopyBytes : limits.snapshotBytes();
+    }
+
     /**
      * Returns the last index that compaction may discard now, or the index of the log start while the log is within its
      * limits. The most recent applied entries are retained for slightly lagging followers.
@@ -52,8 +63,7 @@ final class LogCompactionPolicy {
 
     private long lastIndexCompactableBySize(
             long start, long lastApplied, long targetBytes, LongSupplier lastUnneededIndex) {
-        long maxCopyBytes = limits.snapshotBytes() / BULK_COPY_DIVISOR;
-        long maxBytes = bulkCopyBytes > maxCopyBytes ? maxCopyBytes : limits.snapshotBytes();
+        long maxBytes = maxBytes();
         long upTo = log.sizeBytes() > maxBytes ? lastIndexBeforeRetained(start, lastApplied, maxBytes) : start;
         long shrunkUpTo = start;
         for (long bytes = log.sizeBytes(); bytes > targetBytes && shrunkUpTo < lastApplied; ) {

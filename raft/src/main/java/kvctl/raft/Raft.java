@@ -641,7 +641,8 @@ final class Raft {
         List<OutgoingMessage> beforeSave = new ArrayList<>();
         List<SnapshotChunkRequest> chunks = new ArrayList<>();
         HardState hardState = new HardState(currentTerm, votedFor);
-        boolean hardStateIsSaved = hardState.equals(savedHardState);
+        boolean hardStateIsSaved = hardState.currentTerm() == savedHardState.currentTerm()
+                && hardState.votedFor() == savedHardState.votedFor();
         if (role == Role.LEADER) {
             List<OutgoingMessage> out = hardStateIsSaved ? beforeSave : afterSave;
             boolean isHeartbeatDue = leaderState.rescheduleHeartbeatIfDue(nowMs);

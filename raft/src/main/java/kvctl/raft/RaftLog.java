@@ -106,11 +106,15 @@ final class RaftLog {
      * D20).
      */
     boolean divergesFrom(Message.AppendEntries append, long commitIndex) {
-        return conflictsWithCommitted(append.prevLogIndex(), append.prevLogTerm(), commitIndex)
-                || append.entries().stream()
-                        .takeWhile(entry -> entry.index() <= lastIndex())
-                        .anyMatch(entry -> conflictsWithCommitted(entry.index(), entry.term(), commitIndex)
-                                || hasEntryWithDifferentContent(entry));
+        List<Entry> received = append.entries();
+        for (int i = 0; i < received.size() && received.get(i).index() <= lastIndex(); i++) {
+            Entry entry = received.get(i);
+            if (conflictsWithCommitted(entry.index(), entry.term(), commitIndex)
+                    || hasEntryWithDifferentContent(entry)) {
+                return true;
+            }
+        }
+        return conflictsWithCommitted(append.prevLogIndex(), append.prevLogTerm(), commitIndex);
     }
 
     /**

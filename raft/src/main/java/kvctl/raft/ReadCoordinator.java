@@ -129,8 +129,9 @@ final class ReadCoordinator {
 
     /** Completes the reads that can be served now, and fails those that can no longer be confirmed. */
     void completeReads() {
-        confirmed.addAll(raft.confirmedReads);
-        raft.confirmedReads.clear();
+        while (!raft.confirmedReads.isEmpty()) {
+            confirmed.add(raft.confirmedReads.removeFirst());
+        }
         int budget = MAX_READS_PER_ITERATION;
         while (budget-- > 0 && hasServableRead()) {
             LeaderState.PendingRead read = confirmed.remove();

@@ -284,6 +284,9 @@ final class Replica {
      * @param mayWaitFor the followers for which a leader keeps large entries, as long as they keep up
      */
     void maybeCompactLog(long targetBytes, IntPredicate mayWaitFor, long nowMs) {
+        if (compaction.isWithinLimits(targetBytes)) {
+            return;
+        }
         long upTo = compaction.lastCompactableIndex(
                 targetBytes,
                 () -> raft.isLeader()

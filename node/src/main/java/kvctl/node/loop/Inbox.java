@@ -245,8 +245,9 @@ public final class Inbox {
     public void drain(List<InboundMessage> messages, List<PendingRequest> batch, int maxCount, long maxBytes) {
         lock.lock();
         try {
-            messages.addAll(controlQueue);
-            controlQueue.clear();
+            while (!controlQueue.isEmpty()) {
+                messages.add(controlQueue.remove());
+            }
             long remainingBytes = maxBytes;
             while (remainingBytes > 0 && !logQueue.isEmpty() && !isLogQueuePaused) {
                 QueuedMessage queued = logQueue.poll();

@@ -159,12 +159,16 @@ public final class IterationDriver {
             core.reportProcessPauseTime(skippedMs);
         }
         core.backgroundBudget().beginIteration(takeElapsedNs(), nowMs);
-        messages.forEach(inbound -> handleMessage(inbound, nowMs));
+        for (InboundMessage inbound : messages) {
+            handleMessage(inbound, nowMs);
+        }
         environment.onPhaseCompleted(Phase.RECEIVED, nowMs);
         if (!hasDeferredRequests && shouldDeferRequests()) {
             CodeProbe.REQUESTS_DEFERRED.hit();
         } else {
-            requests.forEach(pending -> handleRequest(pending, realMs, nowMs));
+            for (PendingRequest pending : requests) {
+                handleRequest(pending, realMs, nowMs);
+            }
             requests.clear();
         }
         messages.clear();

@@ -42,7 +42,7 @@ public record PutBatchCommand(List<WriteCommand> puts) implements LogCommand.Dat
         int count = in.count(1);
         List<WriteCommand> puts = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
-            BytesReader put = new BytesReader(in.bytes());
+            BytesReader put = in.slice();
             int opcode = put.u8();
             if (opcode != Op.PUT.logCode()) {
                 throw new ProtocolException("a batch contains the operation " + opcode);
