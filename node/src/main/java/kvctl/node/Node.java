@@ -195,7 +195,8 @@ public final class Node {
                 gateway,
                 new HttpInitializer(gateway, networkThreads.clients())::addHandlers,
                 new RespDispatcher(gateway)::addHandlerToPipeline);
-        NodeLoop.OutputSinks links = new NodeLoop.OutputSinks(peers::flush, server::flush, server.metrics());
+        NodeLoop.OutputSinks links =
+                new NodeLoop.OutputSinks(peers::flush, peers::nextFlushMs, server::flush, server.metrics());
         NodeLoop loop = new NodeLoop(inbox, core, storage, links, faults, onFatalError);
         Node running = new Node(node, networkThreads, executor, server, peers, loop);
         try {

@@ -45,6 +45,8 @@ final class FollowerProgress {
      * {@link Message.AppendEntriesReply}.
      */
     long voteRefusalMs;
+    /** True if a quorum had already acknowledged everything that the follower acknowledged last. */
+    boolean wasLastAckRedundant;
     /** The time of the follower's last reply in this term. */
     long lastContactMs;
     /**

@@ -488,7 +488,21 @@ final class LeaderState {
                 term, config.nodeId(), prevLogIndex, prevLogTerm, entries, commitIndex, log.lastIndex(), round);
     }
 
+    /**
+     * Returns true if the other followers currently form the quorum, so that no client is expected to wait for a message
+     * to this one. If one of them falls behind, this follower's next reply comes first and ends that state.
+     */
+    boolean isOutsideFastestQuorum(int nodeId) {
+        FollowerProgress progress = progressOf(nodeId);
+        return progress != null && progress.wasLastAckRedundant && !progress.isCatchingUp() && transferTarget == 0;
+    }
+
     // --- replies from followers ---
+
+    /** Returns true if a reply that has not been recorded yet can neither commit an entry nor confirm a round. */
+    boolean isRedundant(AppendEntriesReply reply, long commitIndex) {
+        return reply.success() && reply.matchIndex() <= commitIndex && reply.round() <= highestRoundAckedByQuorum();
+    }
 
     void recordFollowerReply(FollowerProgress progress, long replyRound, boolean countsInQuorum, long nowMs) {
         progress.lastContactMs = nowMs;

@@ -500,7 +500,13 @@ public final class MultiRaft {
 
     private void send(Replica replica, List<OutgoingMessage> messages) {
         for (OutgoingMessage outgoing : messages) {
-            outbox.send(replica.groupId, outgoing.to(), outgoing.message());
+            if (outgoing.message() instanceof Message.AppendEntries
+                    && replica.raft.isLeader()
+                    && replica.raft.leaderState().isOutsideFastestQuorum(outgoing.to())) {
+                outbox.sendDeferrable(replica.groupId, outgoing.to(), outgoing.message());
+            } else {
+                outbox.send(replica.groupId, outgoing.to(), outgoing.message());
+            }
         }
     }
 

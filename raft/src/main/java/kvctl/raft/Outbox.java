@@ -8,6 +8,14 @@ public interface Outbox {
     void send(int groupId, int to, Message message);
 
     /**
+     * Sends a message for which no quorum is expected to wait. It may be held back for a few milliseconds, so that it
+     * shares a write with later messages, which must not overtake it.
+     */
+    default void sendDeferrable(int groupId, int to, Message message) {
+        send(groupId, to, message);
+    }
+
+    /**
      * Returns how many more bytes of entries and snapshot chunks may be sent to a node now. The last message may exceed
      * that amount. A leader holds back further data, instead of sending it twice after a drop.
      */

@@ -604,6 +604,7 @@ final class Raft {
     private void handleAppendEntriesReply(int from, AppendEntriesReply reply, long nowMs) {
         FollowerProgress progress = findProgressOfReplySender(from, reply.term());
         if (progress != null) {
+            progress.wasLastAckRedundant = leaderState.isRedundant(reply, commitIndex);
             leaderState.recordFollowerReply(progress, reply.round(), reply.countsInQuorum(), nowMs);
             leaderState.handleAppendEntriesReply(progress, reply);
             advanceCommitIndex();

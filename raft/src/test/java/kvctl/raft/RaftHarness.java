@@ -170,6 +170,10 @@ final class RaftHarness implements Outbox, RaftStore {
     final List<Object> events = new ArrayList<>();
 
     final List<SentMessage> sent = new ArrayList<>();
+
+    /** The recipients of the messages that were sent as deferrable. */
+    final List<Integer> deferredTo = new ArrayList<>();
+
     private int voters;
     private final RaftConfig.Limits limits;
     private HardState hardState = HardState.INITIAL;
@@ -491,6 +495,12 @@ final class RaftHarness implements Outbox, RaftStore {
     }
 
     // --- Outbox and Store implementation ---
+
+    @Override
+    public void sendDeferrable(int groupId, int to, Message message) {
+        deferredTo.add(to);
+        send(groupId, to, message);
+    }
 
     @Override
     public void send(int groupId, int to, Message message) {

@@ -37,20 +37,37 @@ final class RaftOutbox implements Outbox {
         observer = newObserver;
     }
 
+    @Override
+    public void send(int groupId, int to, Message message) {
+        send(groupId, to, message, false);
+    }
+
+    @Override
+    public void sendDeferrable(int groupId, int to, Message message) {
+        send(groupId, to, message, true);
+    }
+
     /**
      * Sends a Raft message unless the recipient has no disk space for it. Raft treats such a drop like any other
      * message loss (HAZARDS D12).
      */
-    @Override
-    public void send(int groupId, int to, Message message) {
+    private void send(int groupId, int to, Message message, boolean isDeferrable) {
         if (watermarks.shouldSendRaftMessage(to, message)) {
             observer.send(groupId, to, message);
             long bytes = message.payloadBytes();
             if (pacer.shouldMeasure(to, bytes)) {
-                pacer.sendAndMeasure(to, bytes, () -> transport.send(groupId, to, message));
+                pacer.sendAndMeasure(to, bytes, () -> passToTransport(groupId, to, message, isDeferrable));
             } else {
-                transport.send(groupId, to, message);
+                passToTransport(groupId, to, message, isDeferrable);
             }
+        }
+    }
+
+    private void passToTransport(int groupId, int to, Message message, boolean isDeferrable) {
+        if (isDeferrable) {
+            transport.sendDeferrable(groupId, to, message);
+        } else {
+            transport.send(groupId, to, message);
         }
     }
 

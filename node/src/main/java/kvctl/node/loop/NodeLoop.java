@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import kvctl.node.core.NodeCore;
 import kvctl.node.core.RaftTimerClock;
 import kvctl.node.fault.FaultRegistry;
@@ -52,10 +53,12 @@ public final class NodeLoop {
      * The destinations for the output of an event-loop iteration.
      *
      * @param flushMessages flushes the buffered messages to peers
+     * @param nextFlushMs supplies the time of the {@link MonotonicClock} at which deferred messages must be flushed
      * @param flushResponses flushes the buffered responses to clients
      * @param metrics the metrics that the loop updates
      */
-    public record OutputSinks(Runnable flushMessages, Runnable flushResponses, NodeMetrics metrics) {}
+    public record OutputSinks(
+            Runnable flushMessages, LongSupplier nextFlushMs, Runnable flushResponses, NodeMetrics metrics) {}
 
     /**
      * Creates the event loop without starting its thread.
@@ -134,6 +137,11 @@ public final class NodeLoop {
 
     private void runIteration() {
         long sleepMs = driver.planSleepMs();
+        long flushMs = outputs.nextFlushMs().getAsLong();
+        if (flushMs != Long.MAX_VALUE) {
+            long nowMs = MonotonicClock.nowMs();
+            sleepMs = flushMs <= nowMs ? 0 : Math.min(sleepMs, flushMs - nowMs);
+        }
         if (sleepMs > 0) {
             inbox.await(sleepMs);
         }

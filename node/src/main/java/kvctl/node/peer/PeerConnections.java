@@ -169,7 +169,15 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     public void send(int groupId, int to, Message message) {
         PeerLink link = findLink(to);
         if (link != null) {
-            link.bufferMessage(groupId, message);
+            link.bufferMessage(groupId, message, false);
+        }
+    }
+
+    @Override
+    public void sendDeferrable(int groupId, int to, Message message) {
+        PeerLink link = findLink(to);
+        if (link != null) {
+            link.bufferMessage(groupId, message, true);
         }
     }
 
@@ -190,14 +198,30 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         return Math.min(windowBytes - link.queuedBytes(), memory.fullPeerOutputBytes() - unsentMessages.usedBytes());
     }
 
-    /** Writes the messages that were buffered since the last flush, in one batch per peer. */
+    /** Writes the buffered messages in one batch per peer, unless a peer's {@link WriteCoalescer} defers them. */
     public void flush() {
         if (faults.isEnabled()) {
             for (PendingLinkProbe next = probes.poll(); next != null; next = probes.poll()) {
                 send(next.to(), new ControlMessage.LinkProbe(next.number()));
             }
         }
-        forEachLink(PeerLink::flush);
+        long nowMs = MonotonicClock.nowMs();
+        for (PeerLink link : links) {
+            if (link != null) {
+                link.flush(nowMs);
+            }
+        }
+    }
+
+    /** Returns the time of the {@link MonotonicClock} at which the main loop must call {@link #flush} again. */
+    public long nextFlushMs() {
+        long dueMs = Long.MAX_VALUE;
+        for (PeerLink link : links) {
+            if (link != null) {
+                dueMs = Math.min(dueMs, link.coalescer.dueMs());
+            }
+        }
+        return dueMs;
     }
 
     /** Updates all links after the active faults have changed. It must be called on the event loop. */
@@ -325,6 +349,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
 
         private final PeerLinkMonitor monitor;
         private final OutboundQueue out = new OutboundQueue(unsentMessages);
+        private final WriteCoalescer coalescer = new WriteCoalescer();
 
         private BytesWriter controlBuffer = new BytesWriter(4 << 10);
         private BytesWriter logBuffer = new BytesWriter(16 << 10);
@@ -354,7 +379,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
             return new HostHealth.Link(peer.name(), channel != null && !monitor.isOverdue(), rejectionReason);
         }
 
-        void bufferMessage(int groupId, Message message) {
+        void bufferMessage(int groupId, Message message, boolean isDeferrable) {
             boolean bulk = InboundMessage.requiresOrderedDelivery(message);
             boolean large = InboundMessage.carriesData(message);
             LinkFaultRules rules = faults.messageRulesTo(peer.id());
@@ -364,7 +389,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 applyFaults(rules, new DelayablePeerMessage(bulk, large, encoded.toBytes()));
             } else if (hasQueueCapacity(large)) {
                 PeerCodec.write(bulk ? ensureLogFrameStarted() : ensureControlFrameStarted(), groupId, message);
-                writeBuffersIfLarge();
+                onBuffered(isDeferrable);
             }
         }
 
@@ -380,11 +405,11 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 applyFaults(rules, new DelayablePeerMessage(true, true, encoded.toBytes()));
             } else if (hasQueueCapacity(true)) {
                 PeerCodec.write(ensureLogFrameStarted(), controlMessage);
+                onBuffered(false);
                 if (controlMessage instanceof ControlMessage.Ping ping && !ping.isReply()) {
                     // In one frame or TLS record with the following data, the ping would arrive only with that data.
                     writeBuffers();
                 }
-                writeBuffersIfLarge();
             }
         }
 
@@ -407,12 +432,11 @@ public final class PeerConnections implements NodeCore.PeerTransport {
             if (hasQueueCapacity(message.large())) {
                 (message.bulk() ? ensureLogFrameStarted() : ensureControlFrameStarted())
                         .raw(message.bytes(), 0, message.bytes().length);
-                writeBuffersIfLarge();
+                onBuffered(false);
             }
         }
 
-        private void deliverDueMessages() {
-            long nowMs = MonotonicClock.nowMs();
+        private void deliverDueMessages(long nowMs) {
             LinkFaultRules rules = faults.messageRulesTo(peer.id());
             delayedMessages.deliverDue(rules, nowMs, this::appendToSendBuffer);
             long dueMs = delayedMessages.nextDueMs(rules);
@@ -436,7 +460,12 @@ public final class PeerConnections implements NodeCore.PeerTransport {
             return channel != null && queuedBytes() < maxBytes && !isShareFull;
         }
 
-        private void writeBuffersIfLarge() {
+        private void onBuffered(boolean isDeferrable) {
+            if (isDeferrable) {
+                coalescer.onDeferrableMessage(logBuffer.size(), MonotonicClock.nowMs());
+            } else {
+                coalescer.onUrgentMessage();
+            }
             if (logBuffer.size() > MAX_BUFFERED_BYTES) {
                 writeBuffers();
             }
@@ -454,17 +483,21 @@ public final class PeerConnections implements NodeCore.PeerTransport {
             return logBuffer;
         }
 
-        void flush() {
+        void flush(long nowMs) {
             if (!delayedMessages.isEmpty()) {
-                deliverDueMessages();
+                deliverDueMessages(nowMs);
             }
-            writeBuffers();
+            if (nowMs >= coalescer.dueMs()) {
+                writeBuffers();
+            }
         }
 
         private void writeBuffers() {
             if (controlBuffer.size() == 0 && logBuffer.size() == 0) {
                 return;
             }
+            long nowMs = MonotonicClock.nowMs();
+            coalescer.onWrite(nowMs);
             Channel current = channel;
             if (current != null) {
                 if (controlFrameStart >= 0) {
@@ -473,7 +506,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 if (logFrameStart >= 0) {
                     FrameCodec.finishFrame(logBuffer, logFrameStart);
                 }
-                if (out.writeStallMs(MonotonicClock.nowMs()) > STALL_TIMEOUT_MS) {
+                if (out.writeStallMs(nowMs) > STALL_TIMEOUT_MS) {
                     current.close();
                 }
                 write(current, controlBuffer);

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.core.NodeCore;
 import kvctl.node.fault.FaultRegistry;
@@ -41,6 +42,8 @@ class NodeLoopTest {
     private final Inbox inbox = new Inbox(100, 1 << 20, 100, 1 << 20);
     private final CompletableFuture<Throwable> fatal = new CompletableFuture<>();
     private final ListAppender<ILoggingEvent> logged = new ListAppender<>();
+    private final AtomicInteger flushCount = new AtomicInteger();
+    private volatile long nextFlushMs = Long.MAX_VALUE;
     private Storage storage;
     private NodeCore core;
     private NodeLoop loop;
@@ -73,7 +76,7 @@ class NodeLoopTest {
                 inbox,
                 core,
                 storage,
-                new NodeLoop.OutputSinks(() -> {}, () -> {}, new NodeMetrics()),
+                new NodeLoop.OutputSinks(flushCount::incrementAndGet, () -> nextFlushMs, () -> {}, new NodeMetrics()),
                 FaultRegistry.createDisabled(),
                 fatal::complete);
     }
@@ -166,6 +169,16 @@ class NodeLoopTest {
                 sent -> submit(new Request.Put(new Request.WriteId(1, 1, 3, 0), KEY, KEY)));
         submit(new Request.Put(new Request.WriteId(1, 1, 2, 0), KEY, KEY), first);
         return second;
+    }
+
+    /** The loop's own timers would take minutes for this many iterations. */
+    @Test
+    void loopDoesNotSleepWhileDeferredMessagesAreDue() {
+        nextFlushMs = MonotonicClock.nowMs();
+
+        start();
+
+        await().until(() -> flushCount.get() > 10_000);
     }
 
     @Test

@@ -26,6 +26,7 @@ import kvctl.node.auth.NodeIdentity;
 import kvctl.node.fault.FaultRegistry;
 import kvctl.node.fault.FaultRequestHandler;
 import kvctl.node.loop.InboundMessage;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.net.FrameDecoder;
 import kvctl.node.net.FrameEncoder;
@@ -172,6 +173,27 @@ class PeerConnectionsTest {
             otherProgram.accept().close();
             try (Socket socket = awaitConnection()) {
                 assertThat(socket.getLocalAddress()).isEqualTo(serverSocket.getInetAddress());
+            }
+        }
+    }
+
+    @Test
+    void deferredMessagesAreWrittenInOrderOnceTheyAreDue() throws Exception {
+        try (Socket socket = awaitConnection()) {
+            long lastTerm = 0;
+            while (peers.nextFlushMs() == Long.MAX_VALUE && lastTerm < 1_000) {
+                peers.sendDeferrable(1, 2, createAppendEntries(++lastTerm, 10));
+                peers.flush();
+            }
+            assertThat(peers.nextFlushMs()).as("a message is deferred").isLessThan(Long.MAX_VALUE);
+            await().until(() -> MonotonicClock.nowMs() >= peers.nextFlushMs());
+            peers.flush();
+
+            DataInputStream in = new DataInputStream(socket.getInputStream());
+            for (long term = 1; term <= lastTerm; ) {
+                for (InboundMessage inbound : PeerCodec.readAll(((Frame.Peer) readFrame(in)).body(), 1)) {
+                    assertThat(inbound.message().term()).isEqualTo(term++);
+                }
             }
         }
     }
