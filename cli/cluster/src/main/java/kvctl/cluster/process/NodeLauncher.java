@@ -37,12 +37,6 @@ public final class NodeLauncher {
 
     /** JVM options that keep a node fast while it warms up, and still let C2 compile its hottest methods. */
     private static final List<String> QUICK_COMPILATION_FLAGS = List.of(
-            // Most code that runs a few hundred times during startup never runs again and is not worth compiling.
-            // The scaling doubles all thresholds, so those of C2 are halved to keep their values.
-            "-XX:CompileThresholdScaling=2",
-            "-XX:Tier4InvocationThreshold=100000",
-            "-XX:Tier4MinInvocationThreshold=12000",
-            "-XX:Tier4CompileThreshold=300000",
             // Collecting a profile for C2 halves the speed of all code that C2 has not compiled yet.
             "-XX:+UnlockDiagnosticVMOptions",
             "-XX:-C1ProfileBranches",
@@ -53,16 +47,10 @@ public final class NodeLauncher {
             "-XX:InlineFrequencyRatio=0",
             // The interpreter collects a short profile instead, which lets C2 inline most interface calls.
             "-XX:Tier0ProfilingStartPercentage=20",
-            // Less inlining, few loop optimizations and no speculation cut C2's own work to a fraction.
+            // Less inlining cuts C2's own work to a third.
             "-XX:FreqInlineSize=70",
             "-XX:InlineSmallCode=700",
-            "-XX:MaxInlineLevel=7",
-            "-XX:LoopOptsCount=5",
-            "-XX:LoopUnrollLimit=0",
-            "-XX:-PartialPeelLoop",
-            "-XX:-UseSuperWord",
-            "-XX:PerMethodTrapLimit=0",
-            "-XX:PerBytecodeTrapLimit=0");
+            "-XX:MaxInlineLevel=7");
 
     /**
      * The heap limit of the program host, the process that runs a user's external programs and buffers all of their

@@ -315,9 +315,9 @@ public record Topology(
                     "-XX:TargetSurvivorRatio=100",
                     // Restrict the C2 compiler to very hot code. Otherwise it would use half of the CPU during the
                     // first minute.
-                    "-XX:Tier4InvocationThreshold=200000",
-                    "-XX:Tier4MinInvocationThreshold=24000",
-                    "-XX:Tier4CompileThreshold=600000",
+                    "-XX:Tier4InvocationThreshold=50000",
+                    "-XX:Tier4MinInvocationThreshold=6000",
+                    "-XX:Tier4CompileThreshold=150000",
                     "-XX:Tier4BackEdgeThreshold=1600000",
                     // AES and GHASH use the CPU's instructions only in code from C2, so TLS must not wait that long.
                     "-XX:CompileCommand=quiet",
