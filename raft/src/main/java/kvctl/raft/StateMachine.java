@@ -92,6 +92,15 @@ public interface StateMachine {
         void write(byte[] chunk);
 
         /**
+         * Starts to make the complete snapshot durable, and returns whether {@link #install} can now run without waiting
+         * for a disk. Called repeatedly, outside a transaction. From the first call on, a crash may leave the snapshot
+         * installed.
+         */
+        default boolean prepareInstall() {
+            return true;
+        }
+
+        /**
          * Replaces the state machine's state with the received snapshot, whose last included index becomes the last
          * applied index. Called by {@link RaftStore#save} inside its commit.
          */

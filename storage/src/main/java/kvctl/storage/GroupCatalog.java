@@ -5,9 +5,11 @@ import static kvctl.storage.wal.RecordCodec.APPLIED_ROW;
 import static kvctl.storage.wal.RecordCodec.GROUP_ROW;
 
 import java.util.Collection;
+import java.util.Map;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import kvctl.raft.Invariant;
 import kvctl.storage.memtable.StateStore;
 import kvctl.storage.wal.RecordCodec;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +23,10 @@ final class GroupCatalog {
     private final StateStore state;
     private final RecordCodec codec;
     private final TreeMap<Integer, StoredGroup> groups = new TreeMap<>();
+
+    /** The number of the flush that deletes the tables of each recently removed group. */
+    private final Map<Integer, Long> removalFlushes = new TreeMap<>();
+
     private long nextGeneration = 1;
 
     GroupCatalog(Storage storage, StateStore state, RecordCodec codec) {
@@ -96,21 +102,43 @@ final class GroupCatalog {
         return group;
     }
 
+    /** Makes the group's rows describe its current state, which also undoes {@link #prepareSwitch}. */
     void saveRow(StoredGroup group) {
-        state.put(
-                META_TABLE,
-                RecordCodec.encodeGroupKey(GROUP_ROW, group.id),
-                codec.encodeLongs(group.id, group.stateGeneration));
+        putGroupRow(group.id, group.stateGeneration);
         group.dirty = false;
+        if (group.preparedGeneration != 0) {
+            group.preparedGeneration = 0;
+            putAppliedRow(group.id, group.lastApplied, group.lastAppliedTerm);
+        }
     }
 
     void saveLastApplied(StoredGroup group, long index, long term) {
-        state.put(
-                META_TABLE,
-                RecordCodec.encodeGroupKey(APPLIED_ROW, group.id),
-                codec.encodeLongs(group.id, index, term));
+        putAppliedRow(group.id, index, term);
         group.lastApplied = index;
         group.lastAppliedTerm = term;
+    }
+
+    private void putGroupRow(int groupId, long generation) {
+        state.put(META_TABLE, RecordCodec.encodeGroupKey(GROUP_ROW, groupId), codec.encodeLongs(groupId, generation));
+    }
+
+    private void putAppliedRow(int groupId, long index, long term) {
+        state.put(
+                META_TABLE, RecordCodec.encodeGroupKey(APPLIED_ROW, groupId), codec.encodeLongs(groupId, index, term));
+    }
+
+    /**
+     * Writes the rows of a later {@link #switchGeneration}, so that a background flush can make them durable. The group
+     * keeps its current tables, and its next write restores the rows. A restart therefore finds one complete generation
+     * or the other, and the log still has the entries after the older one.
+     */
+    void prepareSwitch(StoredGroup group, long generation, long index, long term) {
+        Invariant.check(
+                index >= group.lastApplied, "a snapshot is older than the applied state", index, group.lastApplied);
+        putGroupRow(group.id, generation);
+        putAppliedRow(group.id, index, term);
+        group.preparedGeneration = generation;
+        group.dirty = true;
     }
 
     /** Replaces a group's tables by those of another generation, to which the given entry has been applied. */
@@ -121,15 +149,23 @@ final class GroupCatalog {
         saveLastApplied(group, index, term);
     }
 
-    /** Deletes a group's tables and rows, and waits until that is durable. */
+    /** Deletes a group's tables and rows, and starts the flush that makes the deletion durable. */
     void remove(int groupId) {
         StoredGroup group = groups.remove(groupId);
         if (group != null) {
             dropTables(group);
             state.delete(META_TABLE, RecordCodec.encodeGroupKey(GROUP_ROW, groupId));
             state.delete(META_TABLE, RecordCodec.encodeGroupKey(APPLIED_ROW, groupId));
-            state.flushAndWait();
+            group.preparedGeneration = 0;
+            removalFlushes.put(groupId, state.nextFlushNumber());
+            isRemovalDurable(groupId);
         }
+    }
+
+    /** Returns whether a restart would find no tables of a removed group, and keeps the flushes running until then. */
+    boolean isRemovalDurable(int groupId) {
+        removalFlushes.values().removeIf(state::advanceToFlush);
+        return !removalFlushes.containsKey(groupId);
     }
 
     private void dropTables(StoredGroup group) {

@@ -6,8 +6,8 @@ import kvctl.storage.common.StorageException;
 
 /**
  * Receives a snapshot and stages it in a new set of tables, with a new generation number. Each chunk is committed
- * separately. Nothing refers to the staged tables until {@link #install}, so a crash leaves the old state intact, and
- * the next startup deletes them (HAZARDS S5).
+ * separately. Nothing refers to the staged tables until {@link #prepareInstall}, so a crash leaves the old state
+ * intact, and the next startup deletes them (HAZARDS S5).
  */
 final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.SnapshotRecordListener {
     private final Storage storage;
@@ -20,6 +20,7 @@ final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Sna
     private String table;
     private long chunkCount;
     private long receivedRows;
+    private long flushNumber;
     private boolean complete;
     private boolean closed;
 
@@ -70,6 +71,21 @@ final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Sna
         complete = true;
     }
 
+    @Override
+    public boolean prepareInstall() {
+        checkInstallable();
+        storage.checkNotFailed();
+        try {
+            if (group.preparedGeneration != generation) {
+                storage.groups().prepareSwitch(group, generation, index, term);
+                flushNumber = storage.stateStore().nextFlushNumber();
+            }
+            return storage.stateStore().advanceToFlush(flushNumber);
+        } catch (RuntimeException e) {
+            throw storage.recordFatalFailure(e);
+        }
+    }
+
     /**
      * Makes the staged tables the group's current state.
      *
@@ -77,17 +93,24 @@ final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Sna
      */
     @Override
     public void install() {
+        checkInstallable();
+        closed = true;
+        storage.installSnapshot(group, generation, index, term);
+    }
+
+    private void checkInstallable() {
         if (closed || !complete) {
             throw new IllegalStateException("a snapshot can be installed only once, after its last chunk");
         }
-        closed = true;
-        storage.installSnapshot(group, generation, index, term);
     }
 
     @Override
     public void abort() {
         if (!closed) {
             closed = true;
+            if (group.preparedGeneration == generation) {
+                storage.groups().saveRow(group);
+            }
             stagedTables.forEach(storage.stateStore()::dropTable);
         }
     }

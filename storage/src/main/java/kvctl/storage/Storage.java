@@ -256,19 +256,19 @@ public final class Storage implements RaftStore {
     }
 
     /**
-     * Installs the received snapshots and makes them durable. This must happen before the WAL records the new start of
-     * each group's log.
+     * Installs the received snapshots, which must be durable before the WAL records the new start of each group's log.
+     * This waits for a flush only if the caller has not prepared a snapshot.
      */
     private void installSnapshots(List<RaftStateUpdate> saves) {
-        if (saves.stream().anyMatch(save -> save.snapshot() != null)) {
-            inTransaction = true;
-            inSave = true;
-            saves.stream()
-                    .filter(save -> save.snapshot() != null)
-                    .forEach(save -> save.snapshot().install());
-            inSave = false;
-            inTransaction = false;
-            state.flushAndWait();
+        for (RaftStateUpdate save : saves) {
+            if (save.snapshot() != null) {
+                while (!save.snapshot().prepareInstall()) {
+                    state.flushAndWait();
+                }
+                inSave = true;
+                save.snapshot().install();
+                inSave = false;
+            }
         }
     }
 
@@ -391,6 +391,9 @@ public final class Storage implements RaftStore {
                 groupId,
                 replicaId);
         try {
+            if (!groups.isRemovalDurable(groupId)) {
+                state.flushAndWait(); // After a crash, the new replica must not find the tables of its predecessor.
+            }
             hardStateFile.addJoiningReplica(groupId, replicaId);
         } catch (RuntimeException e) {
             throw recordFatalFailure(e);
@@ -441,7 +444,7 @@ public final class Storage implements RaftStore {
             checkNotFailed();
             throw new IllegalStateException("tables can be written only inside apply");
         }
-        if (group.dirty && !inSave) {
+        if (group.dirty) {
             groups.saveRow(group);
         }
     }
@@ -479,8 +482,6 @@ public final class Storage implements RaftStore {
         if (!inSave) {
             throw new IllegalStateException("a snapshot can be installed only inside save");
         }
-        Invariant.check(
-                index >= group.lastApplied, "a snapshot is older than the applied state", index, group.lastApplied);
         groups.switchGeneration(group, generation, index, term);
     }
 
@@ -541,23 +542,9 @@ public final class Storage implements RaftStore {
     }
 
     /**
-     * Flushes the memtables in the background, because {@link #removeGroup} blocks until they are flushed. Call it
-     * repeatedly.
-     *
-     * @return true once little remains to be flushed
-     */
-    public boolean prepareGroupRemoval() {
-        checkNotFailed();
-        try {
-            return state.flushUntilNearlyEmpty();
-        } catch (RuntimeException e) {
-            throw recordFatalFailure(e);
-        }
-    }
-
-    /**
-     * Removes a group. The removal is durable on return. A crash during the
-     * call leaves either the complete group or a replica that is marked as recovering.
+     * Removes a group. The removal of its hard state and its log is durable on return, and that of its tables once
+     * {@link #isRemovalDurable} says so. After a crash in between, the group has tables but {@linkplain #hasHardState no
+     * hard state}, and the caller must remove it again.
      */
     public void removeGroup(int groupId) {
         checkNotFailed();
@@ -573,6 +560,22 @@ public final class Storage implements RaftStore {
         } catch (RuntimeException e) {
             throw recordFatalFailure(e);
         }
+    }
+
+    /** Returns whether the tables of a removed group are durably deleted, and keeps the flushes running until then. */
+    public boolean isRemovalDurable(int groupId) {
+        checkNotFailed();
+        try {
+            return groups.isRemovalDurable(groupId);
+        } catch (RuntimeException e) {
+            throw recordFatalFailure(e);
+        }
+    }
+
+    /** Returns whether a replica has a term or a replica id. Without either, it has neither voted nor acknowledged entries. */
+    public boolean hasHardState(int groupId) {
+        HardStateFile.ReplicaRecord stored = hardStateFile.replicaRecord(groupId);
+        return stored != null && (stored.hardState().currentTerm() > 0 || stored.replicaId() != 0);
     }
 
     /**
@@ -617,7 +620,7 @@ public final class Storage implements RaftStore {
         return engine.freeBytes();
     }
 
-    /** Returns whether the disk is so full that calls that flush the tables, such as {@link #removeGroup}, could fail. */
+    /** Returns whether the disk is so full that the tables cannot be flushed. */
     public boolean isSpaceExhausted() {
         return engine.isSpaceExhausted();
     }

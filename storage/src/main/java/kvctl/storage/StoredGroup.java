@@ -24,7 +24,13 @@ final class StoredGroup {
      */
     long stateGeneration;
 
-    /** True if the group's metadata row has changed since it was last written. */
+    /**
+     * The generation of a received snapshot that the group's metadata rows name although it is not installed yet, or 0
+     * if the rows describe the current state.
+     */
+    long preparedGeneration;
+
+    /** True if the group's metadata row must be written before the next change to its tables. */
     boolean dirty;
 
     StoredGroup(int id) {

@@ -64,9 +64,6 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
     /** The sessions of all groups may take one of this many parts of the storage. */
     private static final int SESSION_SPACE_DIVISOR = 8;
 
-    /** The longest that a deletion waits for the memtables to shrink. Under heavy writes, they never do. */
-    private static final long MAX_DELETION_DELAY_MS = 10_000;
-
     private final Topology topology;
     private final Topology.Node self;
     private final ShardMap initialMap;
@@ -89,8 +86,10 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
     /** The groups whose local replica still runs although the map does not list it. */
     private final SortedSet<Integer> unlistedGroupIds = new TreeSet<>();
 
+    /** The groups whose deleted replica still has tables on the disk. A successor waits for the background flush. */
+    private final SortedSet<Integer> deletingGroupIds = new TreeSet<>();
+
     private final ReplicaRemovalGuard removalGuard;
-    private long deletionDeadlineMs = Long.MAX_VALUE;
     private @Nullable Controller controller;
     private DesiredMembership desiredMembership = DesiredMembership.INITIAL;
     private boolean isBootstrapMember;
@@ -289,25 +288,18 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
      * Deletes the replicas that the map does not list and whose group confirms that. Must be called after every
      * event-loop iteration, and is cheap if all replicas are listed.
      *
-     * @return true if a replica was deleted, so that {@link #reconcileWithShardMap} may have to start its successor
+     * @return true if a deletion has begun or ended, so that {@link #reconcileWithShardMap} may have to start a successor
      */
     boolean deleteRemovedReplicas(ShardMap map, long nowMs) {
+        boolean hasDeletionEnded = !deletingGroupIds.isEmpty() && deletingGroupIds.removeIf(storage::isRemovalDurable);
         if (unlistedGroupIds.isEmpty() || storage.isSpaceExhausted()) {
-            deletionDeadlineMs = Long.MAX_VALUE;
-            return false; // A deletion must write to the tables before it frees any space (HAZARDS D12).
+            return hasDeletionEnded; // A deletion must write to the tables before it frees any space (HAZARDS D12).
         }
         List<Integer> removedIds = unlistedGroupIds.stream()
                 .filter(groupId -> isRemovalConfirmed(groupId, map, nowMs))
                 .toList();
-        if (!removedIds.isEmpty() && !isDiskSuperseded()) {
-            deletionDeadlineMs = Math.min(deletionDeadlineMs, nowMs + MAX_DELETION_DELAY_MS);
-            if (nowMs < deletionDeadlineMs && !storage.prepareGroupRemoval()) {
-                return false;
-            }
-        }
-        deletionDeadlineMs = Long.MAX_VALUE;
         removedIds.forEach(groupId -> deleteReplica(groupId, map));
-        return !removedIds.isEmpty();
+        return hasDeletionEnded || !removedIds.isEmpty();
     }
 
     private boolean isRemovalConfirmed(int groupId, ShardMap map, long nowMs) {
@@ -341,14 +333,20 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
             if (raft.groupIds().contains(groupId) || (isListed(groupId, map) && isNodeAdmitted())) {
                 continue;
             }
-            boolean isDeleted = Arrays.equals(storage.nodeMetadata().get(DELETION_KEY), encodeDeletion(groupId, map));
-            List<Integer> initialNodeIds = isDeleted ? null : findInitialNodeIds(groupId, map);
+            List<Integer> initialNodeIds = isPartlyDeleted(groupId, map) ? null : findInitialNodeIds(groupId, map);
             if (initialNodeIds == null || isDiskSuperseded()) {
                 storage.removeGroup(groupId);
             } else {
                 startReplica(groupId, initialNodeIds, nowMs);
             }
         }
+    }
+
+    /** The tables are deleted last and in the background, so they may outlast both the map revision and the record. */
+    private boolean isPartlyDeleted(int groupId, ShardMap map) {
+        byte[] deletion = storage.nodeMetadata().get(DELETION_KEY);
+        return deletion != null
+                && (Arrays.equals(deletion, encodeDeletion(groupId, map)) || !storage.hasHardState(groupId));
     }
 
     /**
@@ -369,7 +367,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
 
     private void startAssignedReplica(int groupId, ReplicaAssignment assignment, long nowMs) {
         Member assigned = assignment.memberOn(self.id());
-        if (assigned == null) {
+        if (assigned == null || deletingGroupIds.contains(groupId)) {
             return;
         }
         ShardMap.Group initial = initialMap.group(groupId);
@@ -435,6 +433,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         machines.remove(groupId);
         controller = groupId == ShardMap.CONTROLLER ? null : controller;
         storage.removeGroup(groupId);
+        deletingGroupIds.add(groupId);
     }
 
     /**

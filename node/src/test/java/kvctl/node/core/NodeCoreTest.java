@@ -2,12 +2,14 @@ package kvctl.node.core;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
 import java.util.SplittableRandom;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.JvmMemory;
 import kvctl.node.topology.NodeFiles;
 import kvctl.node.topology.Topology;
+import kvctl.raft.Members;
 import kvctl.raft.Message;
 import kvctl.raft.StateMachine;
 import kvctl.storage.MemoryDisk;
@@ -20,16 +22,7 @@ import org.junit.jupiter.api.Test;
 class NodeCoreTest {
     private final MemoryDisk disk = new MemoryDisk();
     private final Storage storage = openStorage(disk);
-    private final NodeCore core = new NodeCore(
-            Topology.parse("t", "cluster: test\nnodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }"),
-            1,
-            new NodeCore.Dependencies(
-                    storage,
-                    new DroppingTransport(),
-                    new SplittableRandom(1),
-                    () -> null,
-                    new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES)),
-            0);
+    private final NodeCore core = startCore(storage);
     private long nowMs;
 
     private static final class DroppingTransport implements NodeCore.PeerTransport {
@@ -42,6 +35,34 @@ class NodeCoreTest {
 
     private static Storage openStorage(MemoryDisk memoryDisk) {
         return Storage.openSimulated(memoryDisk, new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
+    }
+
+    private static NodeCore startCore(Storage nodeStorage) {
+        return new NodeCore(
+                Topology.parse("t", "cluster: test\nnodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }"),
+                1,
+                new NodeCore.Dependencies(
+                        nodeStorage,
+                        new DroppingTransport(),
+                        new SplittableRandom(1),
+                        () -> null,
+                        new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES)),
+                0);
+    }
+
+    @Test
+    void tablesThatOutlastTheRecordOfTheirDeletionAreNotStartedAsAReplica() {
+        storage.applyAtomically(() -> {
+            storage.saveMembers(7, Members.ofInitialVoters(List.of(1, 2, 3)));
+            storage.groupTables(7).setLastApplied(50, 1);
+        });
+        storage.nodeMetadata().put("deletion", new byte[] {8, 1}); // A later deletion, of another group.
+        storage.close();
+
+        Storage reopened = openStorage(disk);
+        assertThat(reopened.groupIds()).contains(7);
+        assertThat(startCore(reopened).localGroupIds()).doesNotContain(7);
+        assertThat(reopened.groupIds()).doesNotContain(7);
     }
 
     private void advanceAndRunIteration(long ms) {

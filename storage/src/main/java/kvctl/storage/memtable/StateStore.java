@@ -39,9 +39,6 @@ public final class StateStore {
     /** The bytes that an idle node may write between two calls to {@link #runMaintenance}, such as TTL clock ticks. */
     private static final int MAX_IDLE_BYTES = 32 << 10;
 
-    /** The size up to which a flush is brief even on a slow disk. */
-    private static final int NEARLY_EMPTY_BYTES = 128 << 10;
-
     private final StorageEngine engine;
     private final Executor worker;
     private final StorageConfig config;
@@ -70,6 +67,9 @@ public final class StateStore {
     private Supplier<Runnable> checkpointHook = () -> () -> {};
     private @Nullable BackgroundTask<Integer> flushTask;
     private Runnable onFlushed;
+
+    /** The number of the running flush, or else of the last one. */
+    private long flushNumber;
 
     /** The number of frozen memtables that belong to the current flush. */
     private int flushingCount;
@@ -378,13 +378,25 @@ public final class StateStore {
         return bytes;
     }
 
-    /** Keeps flushes running at full speed, without waiting for them. Returns true once the memtables are nearly empty. */
-    public boolean flushUntilNearlyEmpty() {
-        if (!isFlushing() && memtableBytes() > NEARLY_EMPTY_BYTES) {
+    /** Returns the number of a flush that will make all changes so far durable, for {@link #advanceToFlush}. */
+    public long nextFlushNumber() {
+        return flushNumber + 1;
+    }
+
+    /**
+     * Keeps flushes running at full speed until the one with the given number is durable, and returns whether it is. It
+     * never waits for the disk. Call it repeatedly, outside a transaction.
+     */
+    public boolean advanceToFlush(long number) {
+        completeFlush(false);
+        if (flushNumber < number) {
             startFlush();
         }
-        engine.setWritesThrottled(false);
-        return flushTask == null && memtableBytes() <= NEARLY_EMPTY_BYTES;
+        boolean isDurable = flushNumber > number || flushNumber == number && flushTask == null;
+        if (!isDurable) {
+            engine.setWritesThrottled(false);
+        }
+        return isDurable;
     }
 
     /** Flushes all committed changes and waits until they are durable. */
@@ -447,6 +459,7 @@ public final class StateStore {
         }
         engine.setWritesThrottled(flushThresholdBytes > 0 && !isFlushOverdue);
         isFlushOverdue = false;
+        flushNumber++;
         freezeMemtable();
         if (frozen.isEmpty()) {
             return;

@@ -11,7 +11,7 @@ import kvctl.sim.Simulation;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests that a node with a slow disk deletes a replica without a long flush on its event loop. */
+/** Tests that a node with a slow disk deletes a replica without a flush on its event loop. */
 class ReplicaDeletionScenarioTest {
     private static final long TIMEOUT_MS = 20_000;
     private static final int FLUSH_STEP_MS = 300;
@@ -40,11 +40,11 @@ class ReplicaDeletionScenarioTest {
     }
 
     @Test
-    void replicaIsDeletedOnlyAfterABackgroundFlush() {
+    void replicaIsDeletedWithoutWaitingForAFlush() {
         removeN3FromG1();
-        cluster.await("a flush", () -> cluster.server(3).disk().tableBytes() > VALUE_BYTES || isDeleted(), TIMEOUT_MS);
-        assertThat(isDeleted()).isFalse();
         cluster.await("the deletion", this::isDeleted, TIMEOUT_MS / 4);
+        assertThat(cluster.server(3).disk().tableBytes()).isLessThan(VALUE_BYTES);
+        cluster.await("the flush", () -> cluster.server(3).disk().tableBytes() > VALUE_BYTES, TIMEOUT_MS / 4);
     }
 
     @Test
@@ -52,8 +52,7 @@ class ReplicaDeletionScenarioTest {
         SustainedLoad.Keys keys = new SustainedLoad.Keys(List.of("a", "b", "c"), 0, SustainedLoad.Order.ASCENDING);
         new SustainedLoad(client, SustainedLoad.Kind.INSERTS, keys, VALUE_BYTES).start(1, Runnable::run);
         removeN3FromG1();
-        assertThat(cluster.runUntil(this::isDeleted, TIMEOUT_MS / 4)).isFalse();
-        cluster.await("the deletion", this::isDeleted, TIMEOUT_MS);
+        cluster.await("the deletion", this::isDeleted, TIMEOUT_MS / 4);
     }
 
     private void removeN3FromG1() {
