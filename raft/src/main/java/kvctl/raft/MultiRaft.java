@@ -29,7 +29,7 @@ public final class MultiRaft {
     /** The limit on concurrent outgoing snapshots across all groups. Each one holds two chunks (HAZARDS A1). */
     private static final int MAX_OUTGOING_SNAPSHOTS = 4;
 
-    /** The delay before the store is asked again whether it can apply entries, or has fetched a snapshot chunk. */
+    /** The delay before the store is asked again whether it can apply entries, or is ready to transfer a snapshot. */
     private static final long STORE_RETRY_MS = 2;
 
     private final int nodeId;
@@ -344,6 +344,9 @@ public final class MultiRaft {
         saves.clear();
         nextChunkRetryMs = Long.MAX_VALUE;
         for (Replica replica : replicas.values()) {
+            if (replica.pollIncomingSnapshot(observer, nowMs)) {
+                nextChunkRetryMs = nowMs + STORE_RETRY_MS;
+            }
             replica.raft.tick(nowMs);
             replica.ready = replica.raft.collectReady(nowMs, outbox);
             replica.reads.processPendingFollowerReads(replica.ready, nowMs);

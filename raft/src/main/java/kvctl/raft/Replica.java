@@ -602,6 +602,9 @@ final class Replica {
         private final CRC32C digest = new CRC32C();
         private long offset;
 
+        /** The last chunk of a verified snapshot that is not durable yet. It is acknowledged once the snapshot is. */
+        private Message.@Nullable InstallSnapshot lastChunk;
+
         IncomingSnapshot(Message.InstallSnapshot first, StateMachine.SnapshotSink sink) {
             this.term = first.term();
             this.transferId = first.transferId();
@@ -636,6 +639,9 @@ final class Replica {
                     chunk, machine.startReceivingSnapshot(chunk.lastIncludedIndex(), chunk.lastIncludedTerm()));
             observer.onSnapshotStarted(groupId, chunk);
         }
+        if (incomingSnapshot.lastChunk != null) {
+            return;
+        }
         if (chunk.offset() != incomingSnapshot.offset) {
             raft.sendInstallSnapshotReply(from, chunk, incomingSnapshot.offset);
             return;
@@ -648,11 +654,38 @@ final class Replica {
         } else if ((int) incomingSnapshot.digest.getValue() != chunk.digest()) {
             abortIncomingSnapshot();
             raft.sendInstallSnapshotReply(from, chunk, 0);
+        } else if (incomingSnapshot.sink.prepareInstall()) {
+            installSnapshot(from, chunk, observer);
         } else {
-            raft.installSnapshot(from, chunk, incomingSnapshot.sink);
-            incomingSnapshot = null;
-            observer.onSnapshotInstalled(groupId, chunk);
+            incomingSnapshot.lastChunk = chunk;
         }
+    }
+
+    /**
+     * Installs a received snapshot once the store has made it durable in the background (HAZARDS S11). Its last chunk is
+     * then checked again, as if the network had delayed it.
+     *
+     * @return true if a snapshot is still waiting for the store
+     */
+    boolean pollIncomingSnapshot(RaftObserver observer, long nowMs) {
+        Message.InstallSnapshot last = incomingSnapshot == null ? null : incomingSnapshot.lastChunk;
+        if (last == null) {
+            return false;
+        } else if (last.term() == raft.currentTerm() && !incomingSnapshot.sink.prepareInstall()) {
+            return true;
+        }
+        if (raft.shouldAcceptSnapshotChunk(last.leaderId(), last, nowMs)) {
+            installSnapshot(last.leaderId(), last, observer);
+        } else {
+            abortIncomingSnapshot();
+        }
+        return false;
+    }
+
+    private void installSnapshot(int from, Message.InstallSnapshot last, RaftObserver observer) {
+        raft.installSnapshot(from, last, incomingSnapshot.sink);
+        incomingSnapshot = null;
+        observer.onSnapshotInstalled(groupId, last);
     }
 
     boolean isReceivingSnapshot() {

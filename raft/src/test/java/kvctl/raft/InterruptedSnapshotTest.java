@@ -81,6 +81,31 @@ final class InterruptedSnapshotTest {
         assertThat(follower.machine.openSnapshots).isZero();
     }
 
+    @Test
+    void S11_followerKeepsRespondingAndAcknowledgesSnapshotOnceItIsDurable() {
+        follower.machine.isFlushPending = true;
+        InstallSnapshot whole = chunk(TERM, 1, 9, 0, CONTENT.length());
+        assertThat(follower.receive(2, whole)).isEmpty();
+        assertThat(follower.receive(2, whole)).as("a repetition restarts nothing").isEmpty();
+        Message heartbeat = new Message.AppendEntries(TERM, 2, 0, 0, List.of(), 0, 9, 2);
+        assertThat(follower.receive(2, heartbeat)).hasSize(1);
+        assertThat(follower.machine.applied).isEmpty();
+
+        follower.machine.isFlushPending = false;
+        expectOneMessageOfType(AppendEntriesReply.class, follower.runEventLoopIteration());
+        assertThat(follower.machine.applied).containsExactly("a", "b");
+        assertThat(follower.savedLogStart().index()).isEqualTo(9);
+    }
+
+    @Test
+    void snapshotThatIsNotDurableYetIsDiscardedInANewTerm() {
+        follower.machine.isFlushPending = true;
+        follower.receive(2, chunk(TERM, 1, 9, 0, CONTENT.length()));
+        follower.receive(3, new Message.AppendEntries(TERM + 1, 3, 0, 0, List.of(), 0, 9, 1));
+        assertThat(follower.machine.openSnapshots).isZero();
+        assertThat(follower.machine.applied).isEmpty();
+    }
+
     /** Returns a leader that has sent node 3 the first of several chunks. */
     private static RaftHarness startSendingLeader() {
         RaftHarness leader = new RaftHarness(3, TestLimits.withChunkBytes(RaftConfig.Limits.DEFAULT, 2))

@@ -34,6 +34,7 @@ final class RaftHarness implements Outbox, RaftStore {
 
         /** The snapshots that are being sent or received, each of which holds files in a real state machine. */
         int openSnapshots;
+        boolean isFlushPending;
 
         @Override
         public long lastApplied() {
@@ -120,6 +121,11 @@ final class RaftHarness implements Outbox, RaftStore {
                 @Override
                 public void write(byte[] chunk) {
                     received.append(new String(chunk, UTF_8));
+                }
+
+                @Override
+                public boolean prepareInstall() {
+                    return !isFlushPending;
                 }
 
                 @Override
