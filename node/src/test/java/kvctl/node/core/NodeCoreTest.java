@@ -63,6 +63,9 @@ class NodeCoreTest {
         assertThat(reopened.groupIds()).contains(7);
         assertThat(startCore(reopened).localGroupIds()).doesNotContain(7);
         assertThat(reopened.groupIds()).doesNotContain(7);
+        assertThat(reopened.nodeMetadata().get("deletion"))
+                .as("the deletion of a started replica would be recorded")
+                .containsExactly(8, 1);
     }
 
     private void advanceAndRunIteration(long ms) {
