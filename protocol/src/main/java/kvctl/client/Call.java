@@ -97,6 +97,9 @@ final class Call implements Runnable {
     /** The id of the only node that may respond, or 0 if the call is not pinned to a node id. */
     int pinnedNodeId;
 
+    /** The id of the node that gets the first attempt if it is healthy, or 0. */
+    final int preferredNodeId;
+
     final boolean isWrite;
 
     /** The number of consecutive request ids that a write takes, of which {@link #tag} is the first. */
@@ -230,6 +233,7 @@ final class Call implements Runnable {
         this.pinnedGroupId = builder.groupId;
         this.pinnedNodeId = builder.nodeId;
         this.pinnedAddress = builder.address;
+        this.preferredNodeId = builder.preferredNodeId;
         this.isWrite = builder.isWrite;
         this.requestIdCount = builder.requestIdCount;
         this.isRead = builder.isRead;
@@ -354,6 +358,7 @@ final class Call implements Runnable {
         int shardId = -1;
         int groupId = NO_GROUP;
         int nodeId;
+        int preferredNodeId;
         String address;
         boolean isWrite;
         int requestIdCount = 1;

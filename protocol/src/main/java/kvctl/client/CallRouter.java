@@ -88,6 +88,12 @@ final class CallRouter {
         if (call.pinnedNodeId != 0) {
             return connections.linkById(call.pinnedNodeId);
         }
+        if (call.preferredNodeId != 0 && call.attempts == 0) {
+            NodeLink preferred = connections.linkById(call.preferredNodeId);
+            if (isNodeHealthy(preferred, nowMs) && connections.isNodeInGroup(call.groupId, call.preferredNodeId)) {
+                return preferred;
+            }
+        }
         NodeLink leader = connections.linkById(connections.cachedLeaderId(call.groupId));
         boolean useAnyNode = call.groupId == Call.NO_GROUP
                 || call.allowsAnyReplica() && !areAllReplicasTooStale(call)

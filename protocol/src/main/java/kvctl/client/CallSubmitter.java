@@ -3,11 +3,13 @@ package kvctl.client;
 import java.lang.ref.Cleaner;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import kvctl.net.InvariantMonitor;
@@ -35,8 +37,8 @@ final class CallSubmitter {
     final SharedDeadline sharedDeadline;
     volatile long requestTimeoutMs;
 
-    /** The time until which {@link ScanMerger} spreads the pages of this view's scans over the replicas. */
-    volatile long spreadsScansUntilMs = Long.MIN_VALUE;
+    /** The followers that serve this view's merged scans, by the first shard of the request. */
+    final Map<Integer, ScanMerger.SpareNode> spareNodes = new ConcurrentHashMap<>();
 
     private final AtomicInteger pendingCalls;
     private final boolean zeroCopy;

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The pages of a long scan grow, so that small rows do not cost a round trip for every hundred kilobytes.
  *
- * <p>While a leader reports that it is busy, the pages come from all replicas in turn. They are linearizable there too.
+ * <p>A busy leader may name a follower for its group's next pages. They are linearizable there too.
  *
  * <p>Only one operation may be pending. Its pages arrive on the client's thread, or on the caller's if their future is
  * already complete, so the methods that buffer them are synchronized.
@@ -45,8 +45,8 @@ final class ScanMerger {
     /** A first page exceeds its expected share by this many standard deviations, so that it rarely needs a second. */
     private static final double MARGIN_DEVIATIONS = 1.5;
 
-    /** The time for which one page of a busy leader spreads the client's scans over the replicas. */
-    private static final long SPREAD_MS = 1_000;
+    /** The time for which a leader's recommendation of a follower holds. */
+    private static final long SPARE_NODE_MS = 2_000;
 
     private static final Comparator<byte[]> KEY_ORDER = Arrays::compareUnsigned;
 
@@ -72,6 +72,9 @@ final class ScanMerger {
 
     /** The lifetime id of the cluster that served the first page, or 0 if it is not known. */
     private long lifetimeId;
+
+    /** A follower that a busy leader has recommended for scans. */
+    record SpareNode(int nodeId, long untilMs) {}
 
     /** The position and the buffered rows of one or more shards. */
     private static final class Cursor {
@@ -255,9 +258,11 @@ final class ScanMerger {
         Call.Builder builder = new Call.Builder("scan", tag -> request);
         builder.shardId = cursor.shardIds.get(0);
         builder.reads = client.calls.reads;
+        SpareNode spare = client.calls.spareNodes.get(builder.shardId);
         if (builder.reads != null && builder.reads.allowsFollowerReads()) {
             client.calls.applyReadOptions(builder);
-        } else if (client.calls.transport.nowMs() < client.calls.spreadsScansUntilMs) {
+        } else if (spare != null && client.calls.transport.nowMs() < spare.untilMs()) {
+            builder.preferredNodeId = spare.nodeId();
             builder.isRead = true;
             builder.reads = Reads.LINEARIZABLE.from(Reads.EACH);
         }
@@ -278,8 +283,10 @@ final class ScanMerger {
     }
 
     private synchronized void bufferMergedPage(Cursor cursor, Response.MergedPage page) {
-        if (page.isLeaderBusy()) {
-            client.calls.spreadsScansUntilMs = client.calls.transport.nowMs() + SPREAD_MS;
+        if (page.spareNodeId() != 0) {
+            client.calls.spareNodes.put(
+                    cursor.shardIds.get(0),
+                    new SpareNode(page.spareNodeId(), client.calls.transport.nowMs() + SPARE_NODE_MS));
         }
         if (page.shardVersions().contains(Response.MergedPage.NOT_SERVED)) {
             List<Integer> served = new ArrayList<>();

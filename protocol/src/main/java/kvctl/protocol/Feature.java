@@ -24,7 +24,7 @@ public enum Feature {
     DROPPED_REPLIES(16),
     /** {@link Response.Duplicate}, and the marks of all log entries that changed nothing. */
     WRITE_OUTCOMES(16),
-    /** Merged scans on followers, and {@link Response.MergedPage#isLeaderBusy}. */
+    /** Merged scans on followers, and {@link Response.MergedPage#spareNodeId}. */
     FOLLOWER_SCANS(16);
 
     private final int version;

@@ -157,16 +157,16 @@ public sealed interface Response {
      * @param rows the rows in key order; there may be none even if the scan is not complete
      * @param next the key at which the next page starts, or empty if the served shards have no more keys
      * @param shardVersions the version of each requested shard, or {@link #NOT_SERVED}
-     * @param isLeaderBusy whether the page is from a leader that asks the client to spread its scans over the replicas
+     * @param spareNodeId the follower that a busy leader recommends for the group's next pages, or 0
      */
     record MergedPage(
-            List<Row> rows, byte[] next, List<Long> shardVersions, int groupId, long index, boolean isLeaderBusy)
+            List<Row> rows, byte[] next, List<Long> shardVersions, int groupId, long index, int spareNodeId)
             implements Response {
         /** The version of a shard that the group does not serve, and that the page therefore does not cover. */
         public static final long NOT_SERVED = -1;
 
-        public MergedPage withLeaderBusy(boolean isBusy) {
-            return new MergedPage(rows, next, shardVersions, groupId, index, isBusy);
+        public MergedPage withSpareNode(int nodeId) {
+            return new MergedPage(rows, next, shardVersions, groupId, index, nodeId);
         }
     }
 

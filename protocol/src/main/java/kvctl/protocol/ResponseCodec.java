@@ -61,7 +61,7 @@ final class ResponseCodec {
 
     // The flags of a merged page.
     private static final int PAGE_HAS_TTLS = 1;
-    private static final int PAGE_OF_BUSY_LEADER = 2;
+    private static final int PAGE_HAS_SPARE_NODE = 2;
 
     private ResponseCodec() {}
 
@@ -299,7 +299,10 @@ final class ResponseCodec {
     private static void writeMergedPage(BytesWriter out, Response.MergedPage page) {
         boolean withTtls = Response.Row.anyEnds(page.rows());
         out.u8(MERGED_PAGE);
-        out.u8((withTtls ? PAGE_HAS_TTLS : 0) | (page.isLeaderBusy() ? PAGE_OF_BUSY_LEADER : 0));
+        out.u8((withTtls ? PAGE_HAS_TTLS : 0) | (page.spareNodeId() != 0 ? PAGE_HAS_SPARE_NODE : 0));
+        if (page.spareNodeId() != 0) {
+            out.varint(page.spareNodeId() - 1);
+        }
         writeRows(out, page.rows(), withTtls);
         out.bytes(page.next());
         out.writeList(page.shardVersions(), (writer, version) -> writer.varint(version + 1));
@@ -309,16 +312,17 @@ final class ResponseCodec {
 
     private static Response.MergedPage readMergedPage(BytesReader in) throws ProtocolException {
         int flags = in.u8();
-        if (flags > (PAGE_HAS_TTLS | PAGE_OF_BUSY_LEADER)) {
+        if (flags > (PAGE_HAS_TTLS | PAGE_HAS_SPARE_NODE)) {
             throw new ProtocolException("unknown flags of a merged page: " + flags);
         }
+        int spareNodeId = (flags & PAGE_HAS_SPARE_NODE) == 0 ? 0 : in.varint(Integer.MAX_VALUE - 1) + 1;
         return new Response.MergedPage(
                 readRows(in, (flags & PAGE_HAS_TTLS) != 0),
                 in.bytes(),
                 in.readList(1, Request.MergedScan.MAX_SHARDS, reader -> reader.varint() - 1),
                 in.varintAsInt(),
                 in.varint(),
-                (flags & PAGE_OF_BUSY_LEADER) != 0);
+                spareNodeId);
     }
 
     static void writeRows(BytesWriter out, List<Response.Row> rows, boolean withTtls) {

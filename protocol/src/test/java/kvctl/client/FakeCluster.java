@@ -50,7 +50,7 @@ class FakeCluster {
     volatile boolean deduplicationDisabled;
 
     boolean supportsMergedScan = true;
-    boolean isLeaderBusy;
+    int spareNodeId;
     int mergedRowsSent;
 
     int appliedWrites;
@@ -389,7 +389,7 @@ class FakeCluster {
                         .toList(),
                 respondingGroupId,
                 version,
-                isLeaderBusy);
+                spareNodeId);
     }
 
     private Response scanPage(Request.Scan scan) {

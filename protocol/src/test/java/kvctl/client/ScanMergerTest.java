@@ -59,17 +59,18 @@ class ScanMergerTest {
     }
 
     @Test
-    void busyLeaderSpreadsScansOverAllReplicasForAWhile() {
+    void scansGoToTheRecommendedFollowerForAWhile() {
         putKeys("key", 1000, 1);
         assertThat(nodesThatServeScans()).containsExactly(1, 2);
 
-        cluster.isLeaderBusy = true;
-        assertThat(nodesThatServeScans()).containsExactly(1, 2, 3);
+        cluster.spareNodeId = 3;
+        assertScanIsComplete("", 1);
+        assertThat(nodesThatServeScans()).containsExactly(3);
 
-        cluster.isLeaderBusy = false;
-        long laterMs = net.nowMs() + 1_000;
-        net.schedule(1_000, () -> {});
-        net.runUntil(() -> net.nowMs() >= laterMs, 2_000);
+        cluster.spareNodeId = 0;
+        long laterMs = net.nowMs() + 2_000;
+        net.schedule(2_000, () -> {});
+        net.runUntil(() -> net.nowMs() >= laterMs, 3_000);
         assertThat(nodesThatServeScans()).containsExactly(1, 2);
     }
 

@@ -169,9 +169,9 @@ final class SampleFrames {
                         randomLong(), random.nextInt(Limits.MAX_VALUE_BYTES + 1), randomInt(), randomLong()),
                 new Response.Unchanged(randomLong(), randomLong(), randomInt(), randomLong()),
                 new Response.Page(List.of(row(), row()), random.nextBoolean(), randomLong(), randomInt(), randomLong()),
-                new Response.MergedPage(List.of(row()), randomBytes(), List.of(7L, -1L), randomInt(), randomLong(), false),
-                new Response.MergedPage(List.of(row(), rowWithTtl()), new byte[0], List.of(0L), randomInt(), 0, false),
-                new Response.MergedPage(List.of(rowWithTtl()), new byte[0], List.of(1L), 1, 2, true),
+                new Response.MergedPage(List.of(row()), randomBytes(), List.of(7L, -1L), randomInt(), randomLong(), 0),
+                new Response.MergedPage(List.of(row(), rowWithTtl()), new byte[0], List.of(0L), randomInt(), 0, 0),
+                new Response.MergedPage(List.of(rowWithTtl()), new byte[0], List.of(1L), 1, 2, 3),
                 new Response.ViewPage(
                         random.nextLong(),
                         new Response.Page(List.of(row()), true, randomLong(), randomInt(), randomLong())),

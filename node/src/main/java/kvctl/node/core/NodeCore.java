@@ -214,9 +214,9 @@ public final class NodeCore {
         LocalGroups groups = new LocalGroups(raft, replicaManager, leaders, reporter, mapCache::shardMap);
         this.versionGate = new ClusterVersionGate(groups, transport, dataVersion);
         versionGate.adopt(mapCache.desiredMembership().clusterVersion());
-        this.router = new RequestRouter(groups, views, budget, versionGate, load);
         this.challenger = new LeaderChallenger(groups, transport, load);
         this.placement = new PlacementAgent(groups, dependencies, load, challenger, nowMs);
+        this.router = new RequestRouter(groups, views, budget, versionGate, placement::findSpareNode);
         router.setNowMs(nowMs);
         tryBootstrapCluster();
         reconcileWithShardMap(nowMs);

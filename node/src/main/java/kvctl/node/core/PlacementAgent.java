@@ -10,10 +10,12 @@ import kvctl.node.control.ControlMessage;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
 import kvctl.node.kv.KvStateMachine;
+import kvctl.node.placement.LeaderPlanner;
 import kvctl.node.placement.LinkMonitor;
 import kvctl.node.placement.NodeLoad;
 import kvctl.node.placement.PlacementLog;
 import kvctl.node.placement.PlacementManager;
+import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.Change;
 import kvctl.protocol.PlacementTask;
 import kvctl.protocol.Request;
@@ -57,6 +59,11 @@ final class PlacementAgent implements PlacementManager.Host {
 
     private List<Integer> readyGroupIds = List.of();
     private long nextProgressCheckMs;
+
+    /** The transfers that would balance the leaders, for {@link #findSpareNode}. */
+    private List<LeaderPlanner.Transfer> balancingPlan = List.of();
+
+    private long nextPlanMs = Long.MIN_VALUE;
 
     PlacementAgent(
             LocalGroups groups,
@@ -143,6 +150,39 @@ final class PlacementAgent implements PlacementManager.Host {
     @Override
     public PlacementLog placementLog() {
         return log;
+    }
+
+    // --- Scans ---
+
+    /**
+     * Returns the follower that should serve the scans of a group, or 0 if this node should. The leaders on one host are
+     * not balanced, so a busy leader names the node to which balancing would have moved the group.
+     */
+    int findSpareNode(int groupId) {
+        if (!load.isLoopBusy() || !leaders.isLeader(groupId)) {
+            return 0;
+        }
+        if (nowMs >= nextPlanMs) {
+            nextPlanMs = nowMs + PlacementManager.POLL_INTERVAL_MS;
+            balancingPlan =
+                    FailureDomains.isOnOneHost(leaders.shardMap().nodes()) ? planBalancingOfLocalGroups() : List.of();
+        }
+        for (LeaderPlanner.Transfer transfer : balancingPlan) {
+            if (transfer.groupId() == groupId) {
+                return transfer.toNodeId();
+            }
+        }
+        return 0;
+    }
+
+    private List<LeaderPlanner.Transfer> planBalancingOfLocalGroups() {
+        return LeaderPlanner.plan(raft.groupIds().stream()
+                .filter(groupId -> groupId != ShardMap.CONTROLLER && raft.leaderId(groupId) != 0)
+                .map(groupId -> new LeaderPlanner.Leadership(
+                        groupId,
+                        raft.leaderId(groupId),
+                        leaders.isLeader(groupId) ? describeLedGroup(groupId).candidateIds() : List.of()))
+                .toList());
     }
 
     // --- Messages ---

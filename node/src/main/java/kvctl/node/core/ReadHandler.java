@@ -3,6 +3,7 @@ package kvctl.node.core;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntUnaryOperator;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import kvctl.node.controller.Controller;
@@ -38,7 +39,7 @@ final class ReadHandler implements RequestCallback.Handler {
     private final KeyVersionFloorEnforcer versionFloor;
     private final ShardSnapshotRegistry views;
     private final ReadScheduler scheduler;
-    private final BooleanSupplier isLoopBusy;
+    private final IntUnaryOperator findSpareNode;
     private final long smallValueBytes;
 
     /** The current time on the clock of the requests' deadlines. */
@@ -50,8 +51,8 @@ final class ReadHandler implements RequestCallback.Handler {
             ExpiryScheduler expiryScheduler,
             KeyVersionFloorEnforcer versionFloor,
             ShardSnapshotRegistry views,
-            BooleanSupplier isLoopBusy) {
-        this.isLoopBusy = isLoopBusy;
+            IntUnaryOperator findSpareNode) {
+        this.findSpareNode = findSpareNode;
         this.groups = groups;
         this.raft = groups.raft();
         this.replicaManager = groups.replicaManager();
@@ -335,9 +336,9 @@ final class ReadHandler implements RequestCallback.Handler {
             }
         }
         Response response = machine.reader().scan(scan);
-        boolean isLeaderBusy = isLoopBusy.getAsBoolean() && groups.leaders().isLeader(callback.groupId());
+        int spareNodeId = findSpareNode.applyAsInt(callback.groupId());
         callback.pending()
-                .respond(response instanceof Response.MergedPage page ? page.withLeaderBusy(isLeaderBusy) : response);
+                .respond(response instanceof Response.MergedPage page ? page.withSpareNode(spareNodeId) : response);
     }
 
     /**

@@ -1,8 +1,8 @@
 package kvctl.node.core;
 
+import java.util.function.IntUnaryOperator;
 import kvctl.node.flow.BackgroundBudget;
 import kvctl.node.flow.PendingRequest;
-import kvctl.node.placement.NodeLoad;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
@@ -33,9 +33,10 @@ final class RequestRouter {
      * Creates a request router for the node's groups.
      *
      * @param views the shard snapshots that clients read page by page
+     * @param findSpareNode implements {@link PlacementAgent#findSpareNode}
      */
     RequestRouter(
-            LocalGroups groups, ShardSnapshotRegistry views, BackgroundBudget budget, ClusterVersionGate versionGate, NodeLoad load) {
+            LocalGroups groups, ShardSnapshotRegistry views, BackgroundBudget budget, ClusterVersionGate versionGate, IntUnaryOperator findSpareNode) {
         MultiRaft raft = groups.raft();
         ReplicaManager replicaManager = groups.replicaManager();
         ConsistencyLevelHandler consistency = new ConsistencyLevelHandler(raft, replicaManager, groups.leaders());
@@ -45,7 +46,7 @@ final class RequestRouter {
         this.versionFloor = new KeyVersionFloorEnforcer(raft, replicaManager);
         this.writes =
                 new WriteHandler(groups, versionGate, consistency, expiryScheduler, versionFloor, budget.progress());
-        this.reads = new ReadHandler(groups, consistency, expiryScheduler, versionFloor, views, load::isLoopBusy);
+        this.reads = new ReadHandler(groups, consistency, expiryScheduler, versionFloor, views, findSpareNode);
         this.watches = new WatchManager(groups);
         this.watchHandler = new WatchHandler(groups, expiryScheduler, versionFloor, watches, this::realMs);
         this.admin = new AdminHandler(groups, reads, writes);

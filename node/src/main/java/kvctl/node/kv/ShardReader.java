@@ -246,7 +246,7 @@ public final class ShardReader {
                 ranges,
                 range -> openCursor.apply(firstKey(range, scan.from()))));
         totalBytesServed += page.costBytes() + ranges.size() * SEEK_COST_BYTES;
-        return new Response.MergedPage(page.pageRows, page.nextKey, versions, groupId, tables.lastApplied(), false);
+        return new Response.MergedPage(page.pageRows, page.nextKey, versions, groupId, tables.lastApplied(), 0);
     }
 
     private ScanPageReader readPage(ShardMetadata shard, Request.Scan scan, int limit, boolean countOnly) {

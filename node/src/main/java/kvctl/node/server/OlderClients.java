@@ -27,7 +27,7 @@ final class OlderClients {
             return new Response.Refused(Response.Code.BAD_REQUEST, message, 0);
         }
         if (!Feature.FOLLOWER_SCANS.isSupportedBy(version) && response instanceof Response.MergedPage page) {
-            return page.withLeaderBusy(false);
+            return page.withSpareNode(0);
         }
         if (!Feature.DROPPED_REPLIES.isSupportedBy(version) && response instanceof Response.FaultsReply reply) {
             return new Response.FaultsReply(

@@ -363,17 +363,6 @@ class OverloadTest {
     }
 
     @Test
-    void pageTellsTheClientWhileTheLeaderIsBusy() {
-        Request scan = new Request.MergedScan(List.of(0), new byte[0], new byte[0], 1);
-        for (int workMs : new int[] {100, 9_000, 100}) {
-            core.load().recordIteration(10_000, workMs, 0);
-
-            assertThat(((Response.MergedPage) await(send(scan)).response).isLeaderBusy())
-                    .isEqualTo(workMs == 9_000);
-        }
-    }
-
-    @Test
     void A1_scanOfASlowDiskReturnsAllKeysInShortPages() {
         storeKeysOnSlowDisk();
         List<Response.Row> rows = new ArrayList<>();

@@ -36,10 +36,10 @@ final class OlderClientsTest {
     }
 
     @Test
-    void clientOfVersion15IsNotToldOfABusyLeader() {
-        Response.MergedPage page = new Response.MergedPage(List.of(), new byte[0], List.of(1L), 1, 2, true);
+    void clientOfVersion15IsNotToldOfASpareNode() {
+        Response.MergedPage page = new Response.MergedPage(List.of(), new byte[0], List.of(1L), 1, 2, 3);
 
-        assertThat(OlderClients.adapt(page, helloOf(15))).isEqualTo(page.withLeaderBusy(false));
+        assertThat(OlderClients.adapt(page, helloOf(15))).isEqualTo(page.withSpareNode(0));
         assertThat(OlderClients.adapt(page, helloOf(16))).isEqualTo(page);
     }
 
