@@ -69,13 +69,11 @@ final class BulkCommandPacingTest {
 
             assertThat(messages).contains("4,000 keys written");
             assertThat(requests).hasSizeLessThan(1_100);
-            assertThat(scan(kvctl, "k"))
-                    .hasSize(500)
-                    .allSatisfy(row -> {
-                        int number = Integer.parseInt(row.keyAsString().substring(1));
-                        assertThat(row.valueAsString()).isEqualTo(String.valueOf(3_500 + number));
-                        assertThat(row.ttlMs() > 0).isEqualTo(number % 2 == 1);
-                    });
+            assertThat(scan(kvctl, "k")).hasSize(500).allSatisfy(row -> {
+                int number = Integer.parseInt(row.keyAsString().substring(1));
+                assertThat(row.valueAsString()).isEqualTo(String.valueOf(3_500 + number));
+                assertThat(row.ttlMs() > 0).isEqualTo(number % 2 == 1);
+            });
         }
     }
 
@@ -85,7 +83,8 @@ final class BulkCommandPacingTest {
             Path file = writeTable(9_000, i -> "k" + (10_000 + i) + ",v,");
             List<String> nodes = kvctl.cluster().nodeNames();
             onRequest = request -> {
-                if (request instanceof Request.Transact && requestsOf(Request.Transact.class).size() == 40) {
+                if (request instanceof Request.Transact
+                        && requestsOf(Request.Transact.class).size() == 40) {
                     kvctl.cluster().later(0, () -> kvctl.cluster().kill(nodes));
                 }
             };

@@ -269,7 +269,8 @@ final class CommandContractTest extends FakeNodeTestBase {
         assertOutput(0, "103\n", "scan", "k", "--count");
         assertThat(kv.run("scan", "k", "--no-pager")).isZero();
         assertThat(kv.out().lines()).hasSize(101);
-        assertThat(kv.err()).isEqualTo("-- more: kvctl scan k --from k1100\nTo search the values: kvctl scan k | grep TEXT\n");
+        assertThat(kv.err())
+                .isEqualTo("-- more: kvctl scan k --from k1100\nTo search the values: kvctl scan k | grep TEXT\n");
     }
 
     @Test

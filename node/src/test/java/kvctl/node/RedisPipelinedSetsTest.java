@@ -61,7 +61,11 @@ final class RedisPipelinedSetsTest {
         long firstIndex = client.getWithVersion("{2}").index();
         try (Watch watch = client.watch(KeyEvent.Scope.KEY, utf8Bytes("{2}"), null)) {
             client.await(watch.begun());
-            send(String.join(", ", values.stream().map(each -> "set {2} " + each + ", set {3} x").toList()));
+            send(String.join(
+                    ", ",
+                    values.stream()
+                            .map(each -> "set {2} " + each + ", set {3} x")
+                            .toList()));
             assertThat(readReplies(2 * values.size())).containsOnly(OK);
 
             List<String> seen = new ArrayList<>();
@@ -84,7 +88,8 @@ final class RedisPipelinedSetsTest {
         try (TestFaultInjector injector = new TestFaultInjector(cluster)) {
             injector.injectOnNode(leader, 0, "f1", "drop n" + leader + " replies");
             send(BATCH + ", set {3} e");
-            await().atMost(Duration.ofSeconds(60)).until(() -> injector.faultHitCount(leader, "f1") > 0 || leader != cluster.awaitLeader(1));
+            await().atMost(Duration.ofSeconds(60))
+                    .until(() -> injector.faultHitCount(leader, "f1") > 0 || leader != cluster.awaitLeader(1));
         }
         cluster.stop(leader);
 

@@ -1,7 +1,6 @@
 package kvctl.protocol;
 
 import java.util.List;
-
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -159,8 +159,7 @@ public sealed interface Response {
      * @param shardVersions the version of each requested shard, or {@link #NOT_SERVED}
      * @param spareNodeId the follower that a busy leader recommends for the group's next pages, or 0
      */
-    record MergedPage(
-            List<Row> rows, byte[] next, List<Long> shardVersions, int groupId, long index, int spareNodeId)
+    record MergedPage(List<Row> rows, byte[] next, List<Long> shardVersions, int groupId, long index, int spareNodeId)
             implements Response {
         /** The version of a shard that the group does not serve, and that the page therefore does not cover. */
         public static final long NOT_SERVED = -1;

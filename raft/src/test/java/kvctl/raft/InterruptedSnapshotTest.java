@@ -86,7 +86,9 @@ final class InterruptedSnapshotTest {
         follower.machine.isFlushPending = true;
         InstallSnapshot whole = chunk(TERM, 1, 9, 0, CONTENT.length());
         assertThat(follower.receive(2, whole)).isEmpty();
-        assertThat(follower.receive(2, whole)).as("a repetition restarts nothing").isEmpty();
+        assertThat(follower.receive(2, whole))
+                .as("a repetition restarts nothing")
+                .isEmpty();
         Message heartbeat = new Message.AppendEntries(TERM, 2, 0, 0, List.of(), 0, 9, 2);
         assertThat(follower.receive(2, heartbeat)).hasSize(1);
         assertThat(follower.machine.applied).isEmpty();

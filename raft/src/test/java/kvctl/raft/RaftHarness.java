@@ -34,6 +34,7 @@ final class RaftHarness implements Outbox, RaftStore {
 
         /** The snapshots that are being sent or received, each of which holds files in a real state machine. */
         int openSnapshots;
+
         boolean isFlushPending;
 
         @Override

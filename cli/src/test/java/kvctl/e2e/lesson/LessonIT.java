@@ -308,7 +308,8 @@ final class LessonIT {
                     "-f",
                     Files.writeString(temp.resolve("class.yaml"), topology).toString());
             teacher.run("-e", "slow", "-e", "cut n1-n2", "-e", "pause n3").assertSuccess();
-            String output = teacher.run("-f", LECTURE.toString()).assertSuccess().out();
+            String output =
+                    teacher.run("-f", LECTURE.toString()).assertSuccess().out();
             assertThat(output)
                     .startsWith("The cluster is not ready for a lesson: n3 does not respond. Repairing it first");
             assertThat(output)

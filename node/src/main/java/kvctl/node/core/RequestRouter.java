@@ -36,7 +36,11 @@ final class RequestRouter {
      * @param findSpareNode implements {@link PlacementAgent#findSpareNode}
      */
     RequestRouter(
-            LocalGroups groups, ShardSnapshotRegistry views, BackgroundBudget budget, ClusterVersionGate versionGate, IntUnaryOperator findSpareNode) {
+            LocalGroups groups,
+            ShardSnapshotRegistry views,
+            BackgroundBudget budget,
+            ClusterVersionGate versionGate,
+            IntUnaryOperator findSpareNode) {
         MultiRaft raft = groups.raft();
         ReplicaManager replicaManager = groups.replicaManager();
         ConsistencyLevelHandler consistency = new ConsistencyLevelHandler(raft, replicaManager, groups.leaders());

@@ -49,7 +49,12 @@ final class MergedPageReader {
         @Override
         public int compareTo(Head other) {
             return Arrays.compareUnsigned(
-                    key, ShardMetadata.PREFIX_BYTES, key.length, other.key, ShardMetadata.PREFIX_BYTES, other.key.length);
+                    key,
+                    ShardMetadata.PREFIX_BYTES,
+                    key.length,
+                    other.key,
+                    ShardMetadata.PREFIX_BYTES,
+                    other.key.length);
         }
     }
 

@@ -252,7 +252,8 @@ public final class Server {
     public void bind(EventLoopGroup eventLoops, Topology.Node node) throws IOException {
         InetSocketAddress address = new InetSocketAddress(node.host(), node.port());
         localUserGuard = LocalUserGuard.open(self, address);
-        ChannelFactory<NioServerSocketChannel> channelFactory = () -> new DirectWriteChannel.Acceptor(self.tls() != null);
+        ChannelFactory<NioServerSocketChannel> channelFactory =
+                () -> new DirectWriteChannel.Acceptor(self.tls() != null);
         ChannelFuture bound = new ServerBootstrap()
                 .group(eventLoops)
                 .channelFactory(channelFactory)

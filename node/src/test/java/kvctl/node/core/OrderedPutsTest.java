@@ -95,7 +95,8 @@ class OrderedPutsTest {
 
     @Test
     void outcomeIsUnknownIfAnotherWriteHasUsedOneOfTheRequestIds() {
-        Response response = node.send(put(5, FIRST), puts(id(5, 1), FIRST, FIRST)).getLast();
+        Response response =
+                node.send(put(5, FIRST), puts(id(5, 1), FIRST, FIRST)).getLast();
 
         assertThat(((Response.Refused) response).code().definite()).isFalse();
     }

@@ -21,7 +21,8 @@ final class AppendCostTest {
 
     @Test
     void appendDoesNotCopyTheValue() {
-        assertThat(countCopies(id -> encodeWrite(appendRequest(id, "key", "!")))).isZero();
+        assertThat(countCopies(id -> encodeWrite(appendRequest(id, "key", "!"))))
+                .isZero();
     }
 
     @Test

@@ -111,7 +111,8 @@ final class AppendedRowTest {
 
     @Test
     void appendAfterExpiryStartsANewValue() {
-        Txn txn = Txn.of(Txn.Write.put(bytes("{key}earlier"), bytes(""), 5), Txn.Write.put(bytes(KEY), bytes(LARGE), 9));
+        Txn txn =
+                Txn.of(Txn.Write.put(bytes("{key}earlier"), bytes(""), 5), Txn.Write.put(bytes(KEY), bytes(LARGE), 9));
         replica.applyOne(new TxnCommand(SHARD, nextId(), 1, txn).encode());
         append("a");
         replica.applyOne(new ClockTickCommand(SHARD, 100, 1).encode()); // Deletes only the earlier key's row.

@@ -30,7 +30,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests merged scans on real table files, whose cursors know bounds on their next keys, against a sorted map. */
 class MergedScanTest implements DiskFaultHook {
     private static final int GROUP = 1;
-    private static final List<Integer> SHARD_IDS = IntStream.range(0, 32).boxed().toList();
+    private static final List<Integer> SHARD_IDS =
+            IntStream.range(0, 32).boxed().toList();
 
     private final SplittableRandom random = new SplittableRandom(1);
     private final NavigableMap<String, Integer> valueLengths = new TreeMap<>();
@@ -85,7 +86,8 @@ class MergedScanTest implements DiskFaultHook {
             Request.Write write = length == 0
                     ? new Request.Delete(id, key.getBytes(UTF_8))
                     : new Request.Put(id, key.getBytes(UTF_8), new byte[length]);
-            entries.add(Entry.ofCommand(index, 1, WriteCommand.encode(write, Shards.forKey(write.key(), SHARD_IDS.size()))));
+            entries.add(Entry.ofCommand(
+                    index, 1, WriteCommand.encode(write, Shards.forKey(write.key(), SHARD_IDS.size()))));
             valueLengths.compute(key, (_, _) -> length == 0 ? null : length);
         }
         storage.save(List.of(new RaftStore.RaftStateUpdate(GROUP, null, null, entries, null)));
@@ -93,7 +95,8 @@ class MergedScanTest implements DiskFaultHook {
     }
 
     private void assertPageIsRight(String prefix, String from, int limit) {
-        Request.MergedScan scan = new Request.MergedScan(SHARD_IDS, prefix.getBytes(UTF_8), from.getBytes(UTF_8), limit);
+        Request.MergedScan scan =
+                new Request.MergedScan(SHARD_IDS, prefix.getBytes(UTF_8), from.getBytes(UTF_8), limit);
         Response.MergedPage page = (Response.MergedPage) machine.reader().scan(scan);
         List<String> keys = valueLengths.tailMap(from).keySet().stream()
                 .filter(key -> key.startsWith(prefix))
@@ -103,7 +106,9 @@ class MergedScanTest implements DiskFaultHook {
         assertThat(page.rows()).map(Response.Row::keyAsString).isEqualTo(keys.subList(0, Math.min(limit, keys.size())));
         assertThat(page.rows()).allMatch(row -> row.value().length == valueLengths.get(row.keyAsString()));
         if (keys.size() > limit) {
-            assertThat(new String(page.next(), UTF_8)).isGreaterThan(keys.get(limit - 1)).isLessThanOrEqualTo(keys.get(limit));
+            assertThat(new String(page.next(), UTF_8))
+                    .isGreaterThan(keys.get(limit - 1))
+                    .isLessThanOrEqualTo(keys.get(limit));
         }
     }
 
@@ -127,7 +132,9 @@ class MergedScanTest implements DiskFaultHook {
             write(1_000, Integer.MAX_VALUE, 3_000, 3_000);
         }
         flush();
-        List<String> starts = random.ints(100, 0, Integer.MAX_VALUE).mapToObj(Integer::toString).toList();
+        List<String> starts = random.ints(100, 0, Integer.MAX_VALUE)
+                .mapToObj(Integer::toString)
+                .toList();
         starts.forEach(from -> assertPageIsRight("", from, 1)); // Fills the cache of inner nodes.
 
         diskReads = 0;

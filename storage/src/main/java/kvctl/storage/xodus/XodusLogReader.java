@@ -282,9 +282,7 @@ final class XodusLogReader {
                 && hasPage(address - 2L * PAGE_BYTES)
                 && hasPage(address - 3L * PAGE_BYTES)) {
             readAhead(address, READ_AHEAD_PAGES);
-        } else if (!hasPage(address)
-                && lastLeafBytes < PAGE_BYTES
-                && position + lastLeafBytes > address + PAGE_BYTES) {
+        } else if (!hasPage(address) && lastLeafBytes < PAGE_BYTES && position + lastLeafBytes > address + PAGE_BYTES) {
             readAhead(address, 2);
         }
         if (!hasPage(address)) {

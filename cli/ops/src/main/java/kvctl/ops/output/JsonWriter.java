@@ -187,9 +187,7 @@ public final class JsonWriter {
             case '\r' -> buffer.append("\\r");
             case '\t' -> buffer.append("\\t");
             default ->
-                buffer.append("\\u00")
-                        .append(Bytes.HEX_DIGITS.charAt(c >> 4))
-                        .append(Bytes.HEX_DIGITS.charAt(c & 15));
+                buffer.append("\\u00").append(Bytes.HEX_DIGITS.charAt(c >> 4)).append(Bytes.HEX_DIGITS.charAt(c & 15));
         }
     }
 

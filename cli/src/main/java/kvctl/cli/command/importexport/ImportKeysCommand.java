@@ -247,7 +247,8 @@ public final class ImportKeysCommand implements Callable<Integer> {
         }
     }
 
-    private Reader openInput(FormatDetector.FormatOptions options, UnaryOperator<InputStream> filter) throws IOException {
+    private Reader openInput(FormatDetector.FormatOptions options, UnaryOperator<InputStream> filter)
+            throws IOException {
         Charset charset = options.isPropertiesFormat() ? StandardCharsets.ISO_8859_1 : StandardCharsets.UTF_8;
         boolean isStdin = file == null || file.equals("-");
         InputStream input = isStdin ? shell.console().in() : CancellableInputStream.open(shell, Path.of(file));

@@ -21,7 +21,14 @@ record TemporaryShellFactory(Shell parent, Path home, ClusterDir cluster) {
     /** Returns a shell that prints to the given streams. The caller must close it. */
     Shell create(OutputStream out, OutputStream err) {
         Map<String, String> overrides = Map.of(
-                "KVCTL_HOME", home.toString(), "KVCTL_CLUSTER", cluster.name(), "KVCTL_COLOR", "never", "COLUMNS", "160");
+                "KVCTL_HOME",
+                home.toString(),
+                "KVCTL_CLUSTER",
+                cluster.name(),
+                "KVCTL_COLOR",
+                "never",
+                "COLUMNS",
+                "160");
         Map<String, String> env = new HashMap<>(parent.env());
         env.keySet().removeAll(List.of("KVCTL_TLS", "KVCTL_TOKEN", "KVCTL_TOKENS"));
         env.putAll(overrides);

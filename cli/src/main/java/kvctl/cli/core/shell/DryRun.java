@@ -104,7 +104,8 @@ public final class DryRun implements AutoCloseable {
             boolean isStream = Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path);
             isCheckable &= file.equals("-") || !(writtenFiles.contains(file) || mayHaveWrittenAnyFile || isStream);
         }
-        if (command.effect() != ClusterEffect.WRITES || !HelpGroup.DATA.commands().contains(command.fullName())) {
+        if (command.effect() != ClusterEffect.WRITES
+                || !HelpGroup.DATA.commands().contains(command.fullName())) {
             writtenFiles.addAll(files); // A command that writes keys only reads its files.
         }
         mayHaveWrittenAnyFile |= command == CommandInfo.TOPOLOGY_INIT; // Its file has a default name.

@@ -456,7 +456,9 @@ final class ImportTest extends FakeNodeTestBase {
                 dir.resolve("keys"),
                 IntStream.range(0, 1_010).mapToObj(i -> "{k}" + i + " new").toList());
 
-        assertThat(kv.run("import", file.toString(), "--format", "lines")).as(kv.err()).isZero();
+        assertThat(kv.run("import", file.toString(), "--format", "lines"))
+                .as(kv.err())
+                .isZero();
         kv.run("get", "{k}1000", "{k}1003", "{k}1009");
         assertThat(kv.out()).isEqualTo("new\nnew\nnew\n");
     }

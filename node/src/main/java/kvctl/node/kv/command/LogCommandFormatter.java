@@ -160,7 +160,8 @@ public final class LogCommandFormatter {
         if (MEMBERS.matcher(summary).matches()) {
             return "members";
         }
-        String plain = REQUEST_ID.matcher(outcomeOf(summary).removeMark(summary)).replaceFirst("");
+        String plain =
+                REQUEST_ID.matcher(outcomeOf(summary).removeMark(summary)).replaceFirst("");
         return VERSION_CONDITION.matcher(plain).replaceFirst("$1 …");
     }
 
