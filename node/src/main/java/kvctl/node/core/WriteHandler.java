@@ -437,8 +437,9 @@ final class WriteHandler implements RequestCallback.Handler {
         onProposalFinished(callback);
         Object result = reply instanceof List<?> batch ? OrderedPuts.combineResponses(batch) : reply;
         if (result instanceof Response response) {
-            boolean isMarked =
-                    callback.pending().sink().reportsDuplicates() && isDuplicate(callback.groupId(), index, response);
+            boolean isMarked = callback.pending().sink().reportsDuplicates()
+                    && !(response instanceof Response.WrittenMany)
+                    && isDuplicate(callback.groupId(), index, response);
             callback.pending().respond(isMarked ? new Response.Duplicate(response) : response);
         } else {
             callback.pending().respond(new Response.Accepted((Long) reply, callback.groupId(), index));
