@@ -133,6 +133,7 @@ class DirectWriteSslHandlerTest {
                 ctx.write(record, promise);
             }
         });
+        networkThread.submit(() -> {}).syncUninterruptibly(); // Netty skips the handler until that thread has added it.
         return outcome;
     }
 
