@@ -38,7 +38,7 @@ final class CallSubmitter {
     volatile long requestTimeoutMs;
 
     /** The followers that serve this view's merged scans, by the first shard of the request. */
-    final Map<Integer, ScanMerger.SpareNode> spareNodes = new ConcurrentHashMap<>();
+    final Map<Integer, SpareNode> spareNodes = new ConcurrentHashMap<>();
 
     private final AtomicInteger pendingCalls;
     private final boolean zeroCopy;
@@ -51,6 +51,9 @@ final class CallSubmitter {
 
     private volatile boolean hasHadWatches;
     private boolean isCleanerRegistered;
+
+    /** A follower that a busy leader has recommended for scans. */
+    record SpareNode(int nodeId, long untilMs) {}
 
     /** Creates the submitter of a new client and starts its transport. */
     CallSubmitter(ClientConfig config, Transport transport, ClientEventListener events, boolean zeroCopy) {

@@ -10,6 +10,7 @@ import java.util.PriorityQueue;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import kvctl.client.CallSubmitter.SpareNode;
 import kvctl.net.ScanBufferLimit;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Limits;
@@ -72,9 +73,6 @@ final class ScanMerger {
 
     /** The lifetime id of the cluster that served the first page, or 0 if it is not known. */
     private long lifetimeId;
-
-    /** A follower that a busy leader has recommended for scans. */
-    record SpareNode(int nodeId, long untilMs) {}
 
     /** The position and the buffered rows of one or more shards. */
     private static final class Cursor {
