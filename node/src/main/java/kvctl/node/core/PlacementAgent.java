@@ -181,7 +181,7 @@ final class PlacementAgent implements PlacementManager.Host {
                 .map(groupId -> new LeaderPlanner.Leadership(
                         groupId,
                         raft.leaderId(groupId),
-                        leaders.isLeader(groupId) ? describeLedGroup(groupId).candidateIds() : List.of()))
+                        leaders.isLeader(groupId) ? findBalancingTargetIds(raft.replicaStatus(groupId)) : List.of()))
                 .toList());
     }
 
@@ -340,9 +340,13 @@ final class PlacementAgent implements PlacementManager.Host {
                         .filter(peer -> leaders.isFollowerResponsive(peer, nowMs))
                         .map(RaftStatus.FollowerStatus::nodeId)
                         .toList(),
-                findCandidateIds(status).stream()
-                        .filter(id -> challenger.mayBalanceTo(id, status, nowMs))
-                        .toList());
+                findBalancingTargetIds(status));
+    }
+
+    private List<Integer> findBalancingTargetIds(RaftStatus status) {
+        return findCandidateIds(status).stream()
+                .filter(id -> challenger.mayBalanceTo(id, status, nowMs))
+                .toList();
     }
 
     private Stream<ControlMessage.LearnerProgress> describeLearners(int groupId) {
