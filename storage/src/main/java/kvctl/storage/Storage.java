@@ -543,7 +543,7 @@ public final class Storage implements RaftStore {
 
     /**
      * Removes a group. The removal of its hard state and its log is durable on return, and that of its tables once
-     * {@link #isRemovalDurable} says so. After a crash in between, the group has tables but {@linkplain #hasHardState no
+     * {@link #isRemovalDurable} returns true. After an earlier crash, the group has tables but {@linkplain #hasHardState no
      * hard state}, and the caller must remove it again.
      */
     public void removeGroup(int groupId) {

@@ -25,7 +25,7 @@ final class BackgroundFlushTest {
     private static final int SNAPSHOT_INDEX = 50;
     private static final int LAST_LOG_INDEX = 20;
 
-    /** A background thread that runs only when the test says so. */
+    /** A background thread that runs only when the test triggers it. */
     private static final MemoryDisk.Scheduler MANUAL = new MemoryDisk.Scheduler() {
         @Override
         public void onTaskSubmitted() {}

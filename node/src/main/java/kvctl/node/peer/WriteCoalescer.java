@@ -12,7 +12,7 @@ final class WriteCoalescer {
      */
     static final long INTERVAL_MS = 3;
 
-    /** The limit on the time between two writes, which is all that a stalled follower can cost the clients. */
+    /** The limit on the time between two writes, and therefore on the delay that a stalled follower causes. */
     static final long MAX_DELAY_MS = 2 * INTERVAL_MS;
 
     /** Deferred entries count as in flight, so they must not fill the link's replication window. */

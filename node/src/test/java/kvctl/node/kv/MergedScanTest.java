@@ -117,7 +117,7 @@ class MergedScanTest implements DiskFaultHook {
         for (int round = 0; round < 4; round++) {
             flush();
             write(1_500, 4_000, 0, 3);
-            storage.groupTables(GROUP).openView().close(); // Freezes the memtable, so that there are two.
+            storage.groupTables(GROUP).openView().close(); // Freezes the memtable, so that scans merge two.
             write(300, 4_000, 0, 1);
             for (int i = 0; i < 150; i++) {
                 String prefix = i % 3 == 0 ? Integer.toString(random.nextInt(60)) : "";
