@@ -78,6 +78,17 @@ final class BulkCommandPacingTest {
     }
 
     @Test
+    void importDoesNotBatchValuesOfAKilobyte() throws IOException {
+        try (SimulatedShell kvctl = new SimulatedShell(1, 3, home)) {
+            Path file = writeTable(1_200, i -> "k" + i + "," + "v".repeat(1_000) + ",");
+            kvctl.openRemoteSession(this::recordRequests).run("import " + file).assertSuccess();
+
+            assertThat(requestsOf(Request.Transact.class)).isEmpty();
+            assertThat(scan(kvctl, "k")).hasSize(1_200);
+        }
+    }
+
+    @Test
     void failedImportHasWrittenAllLinesBeforeTheOneThatItNames() throws IOException {
         try (SimulatedShell kvctl = new SimulatedShell(1, 3, home)) {
             Path file = writeTable(9_000, i -> "k" + (10_000 + i) + ",v,");

@@ -38,7 +38,8 @@ public final class ImportWriter {
     /** A batch stays a small request, and is no larger than the log entries into which a node combines puts. */
     private static final int MAX_BATCH_BYTES = 12 << 10;
 
-    private static final int MAX_BATCHED_ENTRY_BYTES = MAX_BATCH_BYTES / 8;
+    /** Larger entries gain little from a batch, and the additional bytes in flight would delay other clients. */
+    private static final int MAX_BATCHED_ENTRY_BYTES = 256;
 
     /** In the pipeline's window, an entry of a batch counts as a quarter of a request. */
     private static final int ENTRY_COST_BYTES = 2 << 10;
