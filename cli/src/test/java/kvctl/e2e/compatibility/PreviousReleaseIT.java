@@ -2,8 +2,12 @@ package kvctl.e2e.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -11,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import kvctl.TestSet;
 import kvctl.cli.BuildArtifacts;
@@ -136,6 +141,29 @@ final class PreviousReleaseIT {
             writers.forEach(SequenceAppender::stopAndVerify);
         }
         assertThat(run(current, "get city")).isEqualTo("Delhi");
+        run(old, "cluster verify");
+    }
+
+    /** The previous release applies a batch of SETs as a follower, but does not accept one as the leader. */
+    @Test
+    void pipelinedSetsTakeEffectInOrderUnderALeaderOfEitherRelease() throws Exception {
+        startMixedCluster("{ g1: [n1, n3] }");
+        for (String leader : List.of("n1", "n3")) {
+            run(current, "transfer g1 " + leader);
+            String pipeline = IntStream.range(0, 200)
+                    .mapToObj(i -> "SET key%d %s-%d\r\n".formatted(i % 10, leader, i))
+                    .collect(Collectors.joining());
+            try (Socket gateway = new Socket(InetAddress.getLoopbackAddress(), current.basePort() + 3)) {
+                gateway.getOutputStream().write(pipeline.getBytes(StandardCharsets.US_ASCII));
+                BufferedReader replies =
+                        new BufferedReader(new InputStreamReader(gateway.getInputStream(), StandardCharsets.US_ASCII));
+                assertThat(replies.lines().limit(200)).hasSize(200).containsOnly("+OK");
+            }
+            assertThat(run(old, "export --no-header").lines().map(row -> row.split("\t")[2]))
+                    .containsExactlyElementsOf(IntStream.range(190, 200)
+                            .mapToObj(i -> leader + "-" + i)
+                            .toList());
+        }
         run(old, "cluster verify");
     }
 
