@@ -3,6 +3,7 @@ package kvctl.client;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import kvctl.protocol.Txn;
 import org.jspecify.annotations.Nullable;
@@ -67,7 +68,7 @@ public final class KvLock implements AutoCloseable {
         // The copy of a failed future has a CompletionException, which is what callbacks receive.
         this.acquiredCopies = new FutureCopies<>(transport, acquired.copy());
         this.lostCopies = new FutureCopies<>(transport, lost);
-        this.releasedCopies = new FutureCopies<>(transport, released.copy());
+        this.releasedCopies = new FutureCopies<>(transport, released);
         this.key = key;
         this.ttlMs = ttlMs;
         this.acquisition = new LockAcquisition(client, scheduler, key, ttlMs, maxWaitMs);
@@ -267,11 +268,16 @@ public final class KvLock implements AutoCloseable {
             if (grant == null) {
                 released.complete(false);
             } else {
-                released.completeExceptionally(clientClosedError());
+                failRelease(clientClosedError());
             }
         } else if (!transport.inLoop()) {
             awaitReleaseUninterruptibly();
         }
+    }
+
+    /** Wraps the error as a copy of the future would. A copy could still be incomplete when {@link #close} returns. */
+    private void failRelease(KvException error) {
+        released.completeExceptionally(new CompletionException(error));
     }
 
     private void awaitReleaseUninterruptibly() {
@@ -303,7 +309,7 @@ public final class KvLock implements AutoCloseable {
                     if (thrown == null || grant == null) {
                         released.complete(thrown == null && deletion.done());
                     } else {
-                        released.completeExceptionally(KvClient.failure(thrown));
+                        failRelease(KvClient.failure(thrown));
                     }
                 });
     }
