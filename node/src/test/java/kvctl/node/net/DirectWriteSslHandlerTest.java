@@ -3,6 +3,7 @@ package kvctl.node.net;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
@@ -71,7 +72,7 @@ class DirectWriteSslHandlerTest {
     @Test
     void nothingIsWrittenDirectlyBeforeTheHandshake() {
         assertThat(channel.tryWrite(new byte[1], 1)).isEqualTo(Outcome.REJECTED);
-        channel.pipeline().addLast(new DirectWriteSslHandler(tls.accepting()));
+        addHandler(new DirectWriteSslHandler(tls.accepting()));
         assertThat(channel.tryWrite(new byte[1], 1)).isEqualTo(Outcome.REJECTED);
     }
 
@@ -124,7 +125,7 @@ class DirectWriteSslHandlerTest {
     /** Tries a direct write when the next record has been encrypted but has not reached the channel. */
     private CompletableFuture<Outcome> tryDirectWriteBeforeNextRecord() {
         CompletableFuture<Outcome> outcome = new CompletableFuture<>();
-        channel.pipeline().addFirst(new ChannelOutboundHandlerAdapter() {
+        addHandler(new ChannelOutboundHandlerAdapter() {
             @Override
             public void write(ChannelHandlerContext ctx, Object record, ChannelPromise promise) {
                 if (!outcome.isDone()) {
@@ -133,8 +134,12 @@ class DirectWriteSslHandlerTest {
                 ctx.write(record, promise);
             }
         });
-        networkThread.submit(() -> {}).syncUninterruptibly(); // Netty skips the handler until that thread has added it.
         return outcome;
+    }
+
+    /** Adds a handler on the network thread, because Netty skips one from another thread until it has caught up. */
+    private void addHandler(ChannelHandler handler) {
+        networkThread.submit(() -> channel.pipeline().addFirst(handler)).syncUninterruptibly();
     }
 
     private void establish(String protocol) throws Exception {
@@ -142,7 +147,7 @@ class DirectWriteSslHandlerTest {
         engine.setEnabledProtocols(new String[] {protocol});
         DirectWriteSslHandler handler = new DirectWriteSslHandler(engine);
         handler.setHandshakeTimeoutMillis(0);
-        channel.pipeline().addLast(handler);
+        addHandler(handler);
         channel.writeAndFlush(Unpooled.wrappedBuffer(new byte[] {1}));
         reader = (SSLSocket) tls.over(socket, HOST, socket.getPort());
         assertThat(reader.getInputStream().read()).isEqualTo(1);
