@@ -151,6 +151,18 @@ final class InterruptIT {
     }
 
     @Test
+    void pipedProgramIsTerminatedBySignalDuringItsStart() throws Exception {
+        Files.writeString(workDir.resolve("program"), "echo $$ >pid; kill -TERM $PPID; exec sleep 600\n");
+        Files.writeString(workDir.resolve("script"), "echo x \\| . ./program\n");
+
+        start("", "-f script").awaitExit().assertExitCode(143);
+
+        long pid = Long.parseLong(Files.readString(workDir.resolve("pid")).strip());
+        awaitCondition(() ->
+                ProcessHandle.of(pid).flatMap(each -> each.info().command()).isEmpty());
+    }
+
+    @Test
     void restoreFromPipeDeletesItsCopy() throws Exception {
         Path pipe = createNamedPipe();
         RunningCommand restore = start("", "restore " + pipe);

@@ -9,9 +9,12 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.IntSupplier;
 import kvctl.cluster.platform.Platform;
 import kvctl.cluster.platform.ProcessId;
+import kvctl.ops.CancelledException;
 import kvctl.ops.ResultFiles;
 import kvctl.ops.SignalDispatcher;
 import kvctl.ops.output.Console;
@@ -111,17 +114,12 @@ public final class OutputRedirection {
             } else {
                 builder.redirectErrorStream(true);
             }
-            process = builder.start();
+            process = startUntilTermination(shell, builder);
         } catch (IOException e) {
             return shell.errorReporter().report(UserException.usage("Cannot run sh: " + e.getMessage() + ".", null));
+        } catch (CancelledException e) {
+            return shell.errorReporter().report(e);
         }
-        SignalDispatcher.Registration terminateOnSignal = SignalDispatcher.on(SignalDispatcher.Event.TERMINATE, () -> {
-            List<ProcessHandle> descendants =
-                    ProcessId.listDescendants(process.toHandle()).toList();
-            process.toHandle().destroy();
-            descendants.forEach(ProcessHandle::destroy);
-        });
-        process.onExit().thenRun(terminateOnSignal::close);
         Thread pump = console.ownsProcessStreams() ? null : startOutputPump(process.getInputStream(), console);
         Console.OutputDestination previous = console.redirectOutput(new Console.OutputDestination(
                 new Console.PipeOutputStream(new MonitoredOutputStream(process.getOutputStream())), false));
@@ -155,6 +153,34 @@ public final class OutputRedirection {
                             + pipeExitCode + ".");
         }
         return code == 0 ? pipeExitCode : code;
+    }
+
+    /**
+     * Starts a program that a signal terminates together with kvctl. The action is registered first and waits for the
+     * start, because the signal may arrive at any point.
+     */
+    private static Process startUntilTermination(Shell shell, ProcessBuilder builder) throws IOException {
+        CompletableFuture<Optional<Process>> started = new CompletableFuture<>();
+        SignalDispatcher.Registration terminateOnSignal = SignalDispatcher.on(
+                SignalDispatcher.Event.TERMINATE, () -> started.join().ifPresent(OutputRedirection::terminate));
+        try {
+            shell.cancellation().throwIfCancelled();
+            Process process = builder.start();
+            started.complete(Optional.of(process));
+            process.onExit().thenRun(terminateOnSignal::close);
+            return process;
+        } finally {
+            if (started.complete(Optional.empty())) {
+                terminateOnSignal.close();
+            }
+        }
+    }
+
+    private static void terminate(Process process) {
+        List<ProcessHandle> descendants =
+                ProcessId.listDescendants(process.toHandle()).toList();
+        process.toHandle().destroy();
+        descendants.forEach(ProcessHandle::destroy);
     }
 
     private static Thread startOutputPump(InputStream from, Console to) {
