@@ -20,6 +20,11 @@ public sealed interface Request {
         return null;
     }
 
+    /** Returns whether this request is a write, several puts or a transaction, each of which becomes a log entry. */
+    default boolean isKeyWrite() {
+        return this instanceof Write || this instanceof PutMany || this instanceof Transact;
+    }
+
     /** Returns the total size of the keys and values in this request, which the receiver has to hold in memory. */
     default int payloadBytes() {
         return key() == null ? 0 : key().length;

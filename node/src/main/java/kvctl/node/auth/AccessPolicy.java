@@ -162,10 +162,8 @@ public final class AccessPolicy {
 
     /** Includes a transaction without writes, because every transaction is a log entry. */
     private static boolean isDataRequest(Request request) {
-        return request instanceof Request.Write
+        return request.isKeyWrite()
                 || request instanceof Request.AckBy
-                || request instanceof Request.Transact
-                || request instanceof Request.PutMany
                 || request instanceof Request.CasValue
                 || request instanceof Request.Send
                 || request instanceof Request.Reconfigure reconfigure && reconfigure.planOnly();

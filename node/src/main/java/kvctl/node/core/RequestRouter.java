@@ -92,9 +92,7 @@ final class RequestRouter {
         clockOffsetMs = replicaMs - realMs;
         setNowMs(replicaMs);
         Request request = pending.request();
-        boolean isWrite = request instanceof Request.Write
-                || request instanceof Request.Transact
-                || request instanceof Request.PutMany
+        boolean isWrite = request.isKeyWrite()
                 || request instanceof Request.Restore
                 || request instanceof Request.RestoreSessions;
         if (!isWrite && !(request instanceof Request.Get)) {

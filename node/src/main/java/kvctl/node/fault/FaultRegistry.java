@@ -241,9 +241,7 @@ public final class FaultRegistry {
     }
 
     private static boolean readsOrWritesKeys(Request request) {
-        return request instanceof Request.Write
-                || request instanceof Request.Transact
-                || request instanceof Request.PutMany
+        return request.isKeyWrite()
                 || request instanceof Request.Get
                 || request instanceof Request.GetMany
                 || request instanceof Request.Scan

@@ -5,7 +5,6 @@ import java.util.List;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.core.NodeCore;
 import kvctl.node.flow.PendingRequest;
-import kvctl.protocol.Request;
 import kvctl.raft.Message;
 import kvctl.storage.common.CodeProbe;
 
@@ -256,9 +255,7 @@ public final class IterationDriver {
             }
         }
         for (PendingRequest pending : requests) {
-            if (pending.request() instanceof Request.Write
-                    || pending.request() instanceof Request.PutMany
-                    || pending.request() instanceof Request.Transact) {
+            if (pending.request().isKeyWrite()) {
                 return true;
             }
         }
