@@ -9,7 +9,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
 import kvctl.cli.SimulatedShell;
-import kvctl.protocol.Hello;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
@@ -243,7 +242,7 @@ final class BackupAfterLossTest {
     void backupFailsIfAnotherClusterReplacesItsOwn() {
         long[] lifetimeId = {1};
         SimulatedShell remote = kvctl.openRemoteSession(
-                transport -> HandshakeRewriter.wrap(transport, Hello.VERSION, () -> lifetimeId[0]));
+                transport -> HandshakeRewriter.wrap(transport, () -> lifetimeId[0]));
         // The backup waits for the shards of g2 until all nodes return with another identity.
         kill("n5 n6");
         kvctl.cluster().later(2_000, () -> {

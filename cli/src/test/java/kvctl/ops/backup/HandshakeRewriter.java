@@ -5,10 +5,10 @@ import java.util.function.LongSupplier;
 import kvctl.client.Transport;
 import kvctl.protocol.HelloReply;
 
-/** A decorator that changes the protocol version and the lifetime id that simulated nodes report to a client. */
-record HandshakeRewriter(int version, LongSupplier lifetimeId) {
-    static Transport wrap(Transport transport, int version, LongSupplier lifetimeId) {
-        return new HandshakeRewriter(version, lifetimeId).decorate(Transport.class, transport);
+/** A decorator that changes the lifetime id that simulated nodes report to a client. */
+record HandshakeRewriter(LongSupplier lifetimeId) {
+    static Transport wrap(Transport transport, LongSupplier lifetimeId) {
+        return new HandshakeRewriter(lifetimeId).decorate(Transport.class, transport);
     }
 
     private <T> T decorate(Class<T> type, T target) {
@@ -17,7 +17,7 @@ record HandshakeRewriter(int version, LongSupplier lifetimeId) {
                 args[2] = decorate(Transport.Listener.class, (Transport.Listener) args[2]);
             } else if (args != null && args[0] instanceof HelloReply.Accepted hello) {
                 args[0] = new HelloReply.Accepted(
-                        version,
+                        hello.version(),
                         hello.clusterId(),
                         hello.nodeId(),
                         hello.name(),

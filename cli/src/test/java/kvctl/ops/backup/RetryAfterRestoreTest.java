@@ -9,7 +9,6 @@ import java.util.List;
 import java.util.stream.IntStream;
 import kvctl.cli.SimulatedShell;
 import kvctl.client.RequestId;
-import kvctl.protocol.Feature;
 import kvctl.protocol.SavedSessions;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.AfterEach;
@@ -124,25 +123,5 @@ final class RetryAfterRestoreTest {
         }
         assertThat(target.run("keys").out()).isEmpty();
         target.run("incr paid").assertSuccess();
-    }
-
-    @Test
-    void nodesOfRelease11AreBackedUpButRefuseSessionsBeforeAnyKeyIsRestored() {
-        source.run("put city Delhi").assertSuccess();
-        source.run("backup '" + file + "'").assertSuccess();
-        SimulatedShell oldTarget = asRelease11(target);
-
-        assertThat(oldTarget.run("restore '" + file + "'").err()).contains("No key was restored", "older release");
-        assertThat(target.run("keys").out()).isEmpty();
-
-        asRelease11(source).run("backup '" + file + "'").assertSuccess();
-        oldTarget.run("restore '" + file + "'").assertSuccess();
-        assertThat(target.run("get city").out().strip()).isEqualTo("Delhi");
-    }
-
-    /** Opens a session to which every node seems to have the last protocol version without sessions in backups. */
-    private static SimulatedShell asRelease11(SimulatedShell kvctl) {
-        return kvctl.openRemoteSession(
-                transport -> HandshakeRewriter.wrap(transport, Feature.SESSION_BACKUPS.version() - 1, () -> 0));
     }
 }

@@ -186,17 +186,11 @@ final class MultiKeyCommandExecutor {
         };
     }
 
-    /**
-     * Splits a part that an older release cannot process, or that is too large if the topology allows that. Any other
-     * failure ends the command.
-     */
+    /** Splits a part that is too large, if the topology allows that. Any other failure ends the command. */
     private @Nullable Void onPartFailed(List<Integer> part, KvException failure) {
         boolean isNotApplied = failure.outcome() == KvException.Outcome.NOT_APPLIED;
-        boolean isDivisible = isNotApplied && part.size() > 1;
-        boolean isTooLarge = isDivisible && failure.code() == KvException.Code.BAD_REQUEST;
-        if (isDivisible && failure.isUnsupported()) {
-            part.forEach(index -> pendingParts.add(List.of(index)));
-        } else if (isTooLarge && maySplit) {
+        boolean isTooLarge = isNotApplied && part.size() > 1 && failure.code() == KvException.Code.BAD_REQUEST;
+        if (isTooLarge && maySplit) {
             splitInHalves(part);
         } else if (!isOutcomeUnknown) {
             error = isTooLarge ? tooLargeError(failure.getMessage()) : Reply.fromException(failure);

@@ -4,13 +4,9 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
-import kvctl.client.AdminClient;
-import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
 import kvctl.client.Result;
@@ -27,8 +23,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads a snapshot of each shard from running nodes and writes it to a backup. An instance writes one backup. */
 public final class BackupSaver {
-    private static final byte[] FIRST_KEY = new byte[0];
-
     /** The maximum number of attempts to back up one shard. Attempts are {@code RETRY_DELAY_MS} apart. */
     private static final int MAX_SHARD_ATTEMPTS = 20;
 
@@ -50,7 +44,6 @@ public final class BackupSaver {
     /** The source of the latest request for each shard. */
     private final Map<Integer, BackupSources.Source> sourceByShard = new TreeMap<>();
 
-    private final Set<String> nodesWithoutSessions = new TreeSet<>();
     private long savedKeys;
 
     /**
@@ -188,20 +181,16 @@ public final class BackupSaver {
         BackupSources.Source source = sources == null ? BackupSources.Source.LEADER : sources.select(shard);
         sourceByShard.put(shard, source);
         Reads reads = source.isStale() ? Reads.STALE : null;
-        AdminClient admin = connection.client().with(reads).admin();
-        // A node of release 11 serves only keys, and a backup must work before and during its upgrade.
-        return admin.sessionPageAsync(shard, source.nodeId(), 0, SavedSessions.Id.ZERO)
-                .exceptionallyCompose(thrown -> KvClient.failure(thrown).isUnsupported()
-                        ? admin.snapshotPageAsync(shard, source.nodeId(), 0, FIRST_KEY)
-                        : CompletableFuture.failedFuture(thrown));
+        return connection
+                .client()
+                .with(reads)
+                .admin()
+                .sessionPageAsync(shard, source.nodeId(), 0, SavedSessions.Id.ZERO);
     }
 
     /** Saves the client sessions of a shard, and returns the first page of its keys. */
     private Response.ViewPage saveSessions(int shard, Result first, BackupWriter out) throws IOException {
-        if (!(first.response() instanceof Response.SessionPage page)) {
-            nodesWithoutSessions.add(first.node());
-            return (Response.ViewPage) first.response();
-        }
+        Response.SessionPage page = (Response.SessionPage) first.response();
         out.writeSessions(page.saved());
         while (page.hasMoreSessions()) {
             long viewId = page.keys().viewId();
@@ -212,11 +201,6 @@ public final class BackupSaver {
             out.writeSessions(page.saved());
         }
         return page.keys();
-    }
-
-    /** Returns the names of the nodes whose shards were saved without sessions, because they run an older release. */
-    public Set<String> nodesWithoutSessions() {
-        return nodesWithoutSessions;
     }
 
     private long saveShard(int shard, Result first, BackupWriter out) throws IOException {

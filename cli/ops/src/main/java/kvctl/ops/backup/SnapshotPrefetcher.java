@@ -63,10 +63,8 @@ final class SnapshotPrefetcher {
         return first;
     }
 
-    /** Returns the keys in a page of a snapshot, which may also have sessions. */
-    static Response.ViewPage keysOf(Result page) {
-        return page.response() instanceof Response.SessionPage sessions
-                ? sessions.keys()
-                : (Response.ViewPage) page.response();
+    /** Returns the keys in the first page of a snapshot. */
+    static Response.ViewPage keysOf(Result firstPage) {
+        return ((Response.SessionPage) firstPage.response()).keys();
     }
 }

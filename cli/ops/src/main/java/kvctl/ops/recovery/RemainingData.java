@@ -47,16 +47,11 @@ public record RemainingData(
                 .map(node -> node.info().nodeId())
                 .toList();
         try (BackupWriter out = BackupWriter.forFile(file)) {
-            BackupSaver saver = new BackupSaver(context, view, responding, true, leaderWaitMs);
-            saver.save(out);
-            List<String> warnings = saver.nodesWithoutSessions().stream()
-                    .map(node -> "Request ids cannot be read from " + node + " until it runs this release, so a retry"
-                            + " of a write to its shards would be applied again.")
-                    .toList();
+            new BackupSaver(context, view, responding, true, leaderWaitMs).save(out);
             if (fallback != null) {
                 fallback.supplyShards(context, out);
             }
-            return finish(out, view.map(), warnings, List.of());
+            return finish(out, view.map(), List.of(), List.of());
         }
     }
 
