@@ -84,16 +84,15 @@ final class OtherUserTest {
         return exchange((String.join("\r\n", commands) + "\r\nQUIT\r\n").getBytes(ISO_8859_1));
     }
 
-    @ParameterizedTest
-    @ValueSource(ints = {15, 16})
-    void handshakeIsRefusedWithACodeThatTheClientKnows(int version) throws Exception {
+    @Test
+    void handshakeIsRefusedWithACodeOfItsOwn() throws Exception {
         start(false, "");
         BytesWriter hello = new BytesWriter();
-        FrameCodec.write(hello, new Hello(Hello.Role.CLIENT, "", 0, "c", 0, 1, version, 0, "", "", 0));
+        FrameCodec.write(hello, Hello.ofClient("", "c"));
         byte[] bytes = exchange(hello.toBytes()).getBytes(ISO_8859_1);
         HelloReply.Refused refusal = (HelloReply.Refused)
                 FrameCodec.read(bytes, FrameCodec.HEADER_BYTES, bytes.length - FrameCodec.HEADER_BYTES);
-        assertThat(refusal.code()).isEqualTo(version == 15 ? HelloReply.Code.FORBIDDEN : HelloReply.Code.OTHER_USER);
+        assertThat(refusal.code()).isEqualTo(HelloReply.Code.OTHER_USER);
     }
 
     @ParameterizedTest

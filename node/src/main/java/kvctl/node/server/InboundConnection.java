@@ -20,7 +20,6 @@ import kvctl.node.peer.HeartbeatResponder;
 import kvctl.node.peer.PeerCodec;
 import kvctl.node.peer.PeerHeartbeats;
 import kvctl.protocol.BytesWriter;
-import kvctl.protocol.Feature;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Hello;
@@ -309,12 +308,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     }
 
     private void rejectAsQueueFull(long correlationId) {
-        String message = server.nodeName() + RefusalText.QUEUE_FULL;
-        if (Feature.TYPED_REFUSALS.isSupportedBy(hello.maxVersion())) {
-            respondFromEventLoop(correlationId, RefusalFact.QUEUE_FULL.refuse(message));
-        } else {
-            rejectAsBusy(correlationId, message); // Release 11 would take the fact for the id of a new leader.
-        }
+        respondFromEventLoop(correlationId, RefusalFact.QUEUE_FULL.refuse(server.nodeName() + RefusalText.QUEUE_FULL));
     }
 
     /** Rejects a request with BUSY directly from the event loop. The request never reaches the main loop. */
@@ -323,7 +317,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     }
 
     private void respondFromEventLoop(long correlationId, Response response) {
-        Frame frame = new Frame.Answer(correlationId, OlderClients.adapt(response, hello));
+        Frame frame = new Frame.Answer(correlationId, response);
         if (faultFilter == null) {
             channel.writeAndFlush(frame);
         } else {
@@ -353,7 +347,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
 
     @Override
     public boolean reportsDuplicates() {
-        return Feature.WRITE_OUTCOMES.isSupportedBy(hello.maxVersion());
+        return true;
     }
 
     @Override
@@ -362,8 +356,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     }
 
     @Override
-    public void respond(PendingRequest pending, Response result) {
-        Response response = OlderClients.adapt(result, hello);
+    public void respond(PendingRequest pending, Response response) {
         inFlight.decrementAndGet();
         pending.reservation().release();
         server.metrics().recordResponse(pending.request(), response, pending.receivedNs());

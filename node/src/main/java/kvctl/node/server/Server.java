@@ -57,7 +57,6 @@ import kvctl.node.net.TlsEnforcer;
 import kvctl.node.net.TlsHandshakeQueue;
 import kvctl.node.net.UnauthenticatedConnections;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.Feature;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Request;
@@ -437,11 +436,8 @@ public final class Server {
      */
     HelloReply.@Nullable Refused validateHello(Hello hello, boolean hasNodeCertificate, Channel channel) {
         AccessPolicy access = accessPolicy(channel);
-        HelloReply.Code otherUser = Feature.TYPED_REFUSALS.isSupportedBy(hello.maxVersion())
-                ? HelloReply.Code.OTHER_USER
-                : HelloReply.Code.FORBIDDEN;
         HelloReply.Refused rejection = access.isForOtherUsers() && !access.isKnownToken(hello.token())
-                ? new HelloReply.Refused(otherUser, nodeName() + LocalUserGuard.REJECTION)
+                ? new HelloReply.Refused(HelloReply.Code.OTHER_USER, nodeName() + LocalUserGuard.REJECTION)
                 : self.validateHello(hello, hasNodeCertificate);
         if (rejection == null && stopping) {
             rejection = new HelloReply.Refused(HelloReply.Code.STOPPING, nodeName() + " is stopping.");

@@ -37,6 +37,8 @@ import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
+import kvctl.protocol.RefusalFact;
+import kvctl.protocol.RefusalText;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
@@ -250,25 +252,9 @@ class InboundConnectionTest {
         for (int i = 1; i <= 3; i++) {
             send(channel, new Frame.Ask(i, 1000, new Request.GetMap()));
         }
-        assertBusy(readSentFrames(channel), 3);
-    }
-
-    /** Reads the bytes, because the decoder would add the fact that it finds in the message. */
-    @Test
-    void fullQueueIsAFactOnlyForClientsThatCannotMistakeItForALeader() throws ProtocolException {
-        for (int version : List.of(15, 16)) {
-            Server server = createServer(new Inbox(10, 1000, 2, 100 << 20));
-            EmbeddedChannel channel =
-                    new EmbeddedChannel(new FrameDecoder(1000), new FrameEncoder(), new InboundConnection(server));
-            send(channel, new Hello(Hello.Role.CLIENT, "test", 0, "c", 0, 1, version, 0, "", "", 0));
-            assertThat(readSentFrames(channel)).hasSize(1);
-            for (int i = 1; i <= 3; i++) {
-                send(channel, new Frame.Ask(i, 1000, new Request.GetMap()));
-            }
-            ByteBuf refusal = channel.readOutbound();
-            boolean hasLeaderField = refusal.getByte(refusal.writerIndex() - 1) != 0;
-            refusal.release();
-            assertThat(hasLeaderField).as("version %d", version).isEqualTo(version == 16);
-        }
+        List<Frame> frames = readSentFrames(channel);
+        assertBusy(frames, 3);
+        assertThat(((Frame.Answer) frames.get(0)).response())
+                .isEqualTo(RefusalFact.QUEUE_FULL.refuse("n1" + RefusalText.QUEUE_FULL));
     }
 }
