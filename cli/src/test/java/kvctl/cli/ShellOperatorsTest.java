@@ -6,7 +6,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
+import kvctl.cli.core.shell.Shell;
+import kvctl.ops.GlobalSettings;
 import kvctl.ops.syntax.CliText;
 import kvctl.ops.syntax.ClusterEffect;
 import kvctl.ops.syntax.CommandInfo;
@@ -14,6 +17,7 @@ import kvctl.ops.syntax.Tokenizer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine;
 
 /** Checks that the operators of a system shell become keys or values only if they are quoted. */
 final class ShellOperatorsTest extends FakeNodeTestBase {
@@ -63,7 +67,7 @@ final class ShellOperatorsTest extends FakeNodeTestBase {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"|", ">", "a|", "|b", "a>", "<b", "&", "v;"})
+    @ValueSource(strings = {"|", ">", ">>", "<file", "&", ";"})
     void valueWithAnOperatorIsStoredOnlyIfItIsQuoted(String value) {
         assertThat(kv.run("-e", "put k " + value)).isEqualTo(2);
         assertThat(node.writtenKeys()).isEmpty();
@@ -72,16 +76,57 @@ final class ShellOperatorsTest extends FakeNodeTestBase {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"a|b", "a->b", "a&&b"})
-    void operatorInsideAValueIsTextInAScript(String value) {
+    @ValueSource(strings = {"a|b", "a->b", "a&&b", "<i>", "<i>x", "blue;", "a|", "|b", ">=3", "R&"})
+    void operatorInAValueIsTextInAScript(String value) {
         assertOutput(0, value, "-e", "put k " + value, "-e", "get k");
+        assertOutput(0, "", "-e", "set j " + value, "-e", "expect get j " + value);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"put k v; get k", "txn put a 1; put b 2", "txn delete k;", "expect get k; v"})
+    void semicolonThatEndsACommandIsRefusedInAScript(String line) {
+        assertThat(Tokenizer.tokenize(line).error()).contains("does not end a command");
+    }
+
+    @Test
+    void commandThatStoresAValueTakesNoTypedRedirection() {
+        Stream<String> names =
+                Stream.of(CommandInfo.values()).filter(CommandInfo::storesValue).map(CommandInfo::fullName);
+        Stream<String> spellings = Stream.of("SET", "--json write", "explain -q put", "expect-error 7 setnx");
+        assertThat(Stream.concat(names, spellings)).allSatisfy(command -> {
+            for (String rest : List.of(" > 5", " >5", " >> 5", " | b", "|b")) {
+                Tokenizer.TokenizedLine line = Tokenizer.tokenizeTyped(command + " k a" + rest);
+                assertThat(line.isRedirected()).isFalse();
+                assertThat(line.error()).contains("quote the whole value");
+            }
+            assertThat(Tokenizer.tokenizeTyped(command + " --help | less").pipe())
+                    .isEqualTo("less");
+        });
+    }
+
+    @Test
+    void everyWriteWithAValueParameterIsKnownToStoreIt() {
+        CommandLine root =
+                new CommandDispatcher(new Shell(kv.console(), GlobalSettings.fromEnvironment(Map.of()))).commandTree();
+        for (CommandInfo command : CommandInfo.values()) {
+            CommandLine parser = root;
+            for (String word : command.fullName().split(" ", -1)) {
+                parser = parser.getSubcommands().get(word);
+            }
+            boolean hasValue = parser.getCommandSpec().positionalParameters().stream()
+                    .anyMatch(parameter -> (parameter.paramLabel() + String.join(" ", parameter.description()))
+                            .matches("(?s).*(VALUE|BODY).*"));
+            assertThat(command.storesValue())
+                    .as(command.fullName())
+                    .isEqualTo(hasValue && command.effect() == ClusterEffect.WRITES);
+        }
     }
 
     @Test
     void onlyATypedLineStartsAShellOrWritesAFile() throws IOException {
         Path file = dir.resolve("written");
         for (String operator : List.of(" > ", " >> ", " | cat > ")) {
-            String line = "put k v" + operator + CliText.quote(file.toString());
+            String line = "incr k" + operator + CliText.quote(file.toString());
             assertThat(Tokenizer.tokenizeTyped(line).isRedirected()).isTrue();
             assertThat(Tokenizer.tokenize(line).isRedirected()).isFalse();
             kv.setInput(line);
@@ -99,7 +144,7 @@ final class ShellOperatorsTest extends FakeNodeTestBase {
             strings = {
                 "put k a|b",
                 "put k a->b",
-                "put k {\"a\":\"x | y\"}",
+                "expect get k {\"a\":\"x | y\"}",
                 "get k || cat",
                 "get k |",
                 "get k >",

@@ -14,6 +14,7 @@ import static kvctl.ops.syntax.CommandInfo.Trait.LARGE_HEAP;
 import static kvctl.ops.syntax.CommandInfo.Trait.MAX_WAIT;
 import static kvctl.ops.syntax.CommandInfo.Trait.NO_CLUSTER;
 import static kvctl.ops.syntax.CommandInfo.Trait.NO_RESULT;
+import static kvctl.ops.syntax.CommandInfo.Trait.STORES_VALUE;
 import static kvctl.ops.syntax.CommandInfo.Trait.SYSTEM_SHELL;
 import static kvctl.ops.syntax.CommandInfo.Trait.WEB_UI;
 import static kvctl.ops.syntax.InterruptPolicy.BULK_WRITE;
@@ -57,22 +58,22 @@ public enum CommandInfo {
     VERSION(HelpGroup.CLUSTERS, "version", READS, QUICK, INTERACTIVE, NO_CLUSTER),
     HELP(HelpGroup.CLUSTERS, "help", READS, QUICK, INTERACTIVE, NO_CLUSTER),
 
-    PUT(HelpGroup.DATA, "put", WRITES, WRITE, WEB_UI),
+    PUT(HelpGroup.DATA, "put", WRITES, WRITE, WEB_UI, STORES_VALUE),
     GET(HelpGroup.DATA, "get", READS, READ, WEB_UI),
     EDIT(HelpGroup.DATA, "edit", WRITES, WRITE, BUILT_IN_STORE_ONLY, INTERACTIVE),
-    APPEND(HelpGroup.DATA, "append", WRITES, WRITE, WEB_UI),
+    APPEND(HelpGroup.DATA, "append", WRITES, WRITE, WEB_UI, STORES_VALUE),
     DELETE(HelpGroup.DATA, "delete", WRITES, BULK_WRITE, WEB_UI),
-    CAS(HelpGroup.DATA, "cas", WRITES, WRITE, WEB_UI),
+    CAS(HelpGroup.DATA, "cas", WRITES, WRITE, WEB_UI, STORES_VALUE),
     INCR(HelpGroup.DATA, "incr", WRITES, WRITE, BUILT_IN_STORE_ONLY),
     TTL(HelpGroup.DATA, "ttl", WRITES, WRITE, BUILT_IN_STORE_ONLY),
     PERSIST(HelpGroup.DATA, "persist", WRITES, WRITE, BUILT_IN_STORE_ONLY),
-    TXN(HelpGroup.DATA, "txn", WRITES, WRITE, BUILT_IN_STORE_ONLY),
+    TXN(HelpGroup.DATA, "txn", WRITES, WRITE, BUILT_IN_STORE_ONLY, STORES_VALUE),
     LOCK(HelpGroup.DATA, "lock", WRITES, WORKLOAD, BUILT_IN_STORE_ONLY, SYSTEM_SHELL),
     SCAN(HelpGroup.DATA, "scan", READS, READ, LARGE_HEAP),
     KEYS(HelpGroup.DATA, "keys", READS, READ, LARGE_HEAP),
     IMPORT(HelpGroup.DATA, "import", WRITES, BULK_WRITE, FULL_JIT),
     EXPORT(HelpGroup.DATA, "export", READS, SAVE, LARGE_HEAP),
-    SEND(HelpGroup.DATA, "send", WRITES, WRITE),
+    SEND(HelpGroup.DATA, "send", WRITES, WRITE, STORES_VALUE),
 
     STATUS(HelpGroup.MONITORING, "status", READS, READ),
     DOCTOR(HelpGroup.MONITORING, "doctor", READS, READ, BUILT_IN_STORE_ONLY),
@@ -82,8 +83,8 @@ public enum CommandInfo {
     LOG(HelpGroup.MONITORING, "log", READS, READ),
     TIMELINE(HelpGroup.MONITORING, "timeline", READS, READ),
     EXPLAIN(HelpGroup.MONITORING, "explain", WRITES, QUICK, BUILT_IN_STORE_ONLY),
-    EXPLAIN_PUT(EXPLAIN, "put", WRITES, WRITE),
-    EXPLAIN_APPEND(EXPLAIN, "append", WRITES, WRITE),
+    EXPLAIN_PUT(EXPLAIN, "put", WRITES, WRITE, STORES_VALUE),
+    EXPLAIN_APPEND(EXPLAIN, "append", WRITES, WRITE, STORES_VALUE),
     EXPLAIN_GET(EXPLAIN, "get", READS, READ),
     EXPLAIN_JOIN(EXPLAIN, "join", MOVES, READ, MAX_WAIT),
     SHARDS(HelpGroup.MONITORING, "shards", READS, READ, BUILT_IN_STORE_ONLY),
@@ -193,6 +194,8 @@ public enum CommandInfo {
         CLUSTER_OPERAND,
         /** The command is typed in a system shell, and not in the REPL. */
         SYSTEM_SHELL,
+        /** The command writes a value from its arguments, which a redirection must not cut short. */
+        STORES_VALUE,
         /** The command is CPU-intensive, so the launcher enables the optimizing compiler. */
         FULL_JIT,
         /** The command may buffer many values of up to 4 MiB, so the launcher does not limit the heap. */
@@ -273,6 +276,10 @@ public enum CommandInfo {
 
     public boolean needsSystemShell() {
         return traits.contains(SYSTEM_SHELL);
+    }
+
+    public boolean storesValue() {
+        return traits.contains(STORES_VALUE);
     }
 
     public boolean needsFullJit() {

@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>In a line that a person has typed, a token that starts with {@code |}, {@code >} or {@code >>} redirects the output.
  * Every other operator is an error. So are these three in any other line, which a program may have assembled from data.
+ *
+ * <p>Values are an exception to both rules. A command that stores one takes no redirection, because {@code put rule age >
+ * 18} would store {@code age}. In a line that was not typed, a value such as {@code <b>} or {@code red;} is text.
  */
 final class RedirectionParser {
     private static final String OPERATORS = "|><&;";
@@ -54,17 +57,39 @@ final class RedirectionParser {
                 command = first > 0 && endsPastedCommand(i) ? commandName(i + 2) : command;
                 continue;
             }
-            if (isTyped && i > first && REDIRECTIONS.indexOf(args[i].charAt(0)) >= 0) {
+            int redirection = isTyped && i > first ? indexOfAny(args[i], REDIRECTIONS) : -1;
+            if (redirection >= 0
+                    && storesValue(command)
+                    && !List.of("-h", "--help").contains(args[i - 1])) {
+                return error(describeInValue(command, args[i].charAt(redirection)), token.start() + redirection);
+            } else if (redirection == 0) {
                 return parseRedirection(i);
             }
             boolean isLast = first > 0 && endsPastedCommand(i);
             int index = indexOfOperator(command, args[i].substring(0, args[i].length() - (isLast ? 1 : 0)));
-            if (index >= 0) {
+            if (index >= 0 && (isTyped || !isValue(command, first, i))) {
                 return error(describe(args[i].charAt(index)), token.start() + index);
             }
             command = isLast ? commandName(i + 2) : command;
         }
         return line;
+    }
+
+    private static boolean storesValue(String name) {
+        CommandInfo command = CommandTable.lookup(name);
+        return command != null && command.storesValue();
+    }
+
+    /** Returns whether a token may be a stored or an expected value, and does not look like a shell's syntax. */
+    private boolean isValue(String command, int first, int index) {
+        String text = args[index];
+        boolean isLast = index == args.length - 1;
+        boolean isExpected = isLast && List.of(args).subList(first, index).contains("expect");
+        boolean isOperator = text.chars().allMatch(c -> OPERATORS.indexOf(c) >= 0);
+        boolean isInputFile = text.startsWith("<") && !text.contains(">");
+        boolean endsCommand = text.endsWith(";") && !isLast && CommandTable.isTopLevelCommand(args[index + 1]);
+        boolean isDeletedKey = command.equals("txn") && args[index - 1].equals("delete");
+        return (storesValue(command) || isExpected) && !isOperator && !isInputFile && !endsCommand && !isDeletedKey;
     }
 
     /** Returns whether a token ends a command in a pasted hint such as {@code kvctl heal; kvctl status}. */
@@ -93,11 +118,27 @@ final class RedirectionParser {
                 case "expect-error", "--field" -> at += 2;
                 case "\\watch" -> at += at + 1 < args.length && args[at + 1].matches("[0-9.].*") ? 2 : 1;
                 default -> {
-                    return name;
+                    CommandInfo command = lookUp(Arrays.copyOfRange(args, at, Math.min(args.length, at + 32)));
+                    return command == null ? name : command.fullName();
                 }
             }
         }
         return "";
+    }
+
+    /** Returns the command that the words name directly or by a synonym, with or without global options between them. */
+    private static @Nullable CommandInfo lookUp(String[] words) {
+        String[] resolved = words.length == 0 || CommandTable.isTopLevelCommand(words[0])
+                ? words
+                : CommandSynonyms.resolve(words, (guess, option) -> CommandTable.lookup(skipOptions(guess, 0)) == null);
+        String[] command = skipOptions(resolved, 0);
+        String[] rest = skipOptions(command, Math.min(1, command.length));
+        return rest.length == 0 ? CommandTable.lookup(command) : CommandTable.lookup(command[0], rest[0]);
+    }
+
+    private static String[] skipOptions(String[] words, int from) {
+        String[] rest = Arrays.copyOfRange(words, from, words.length);
+        return Arrays.copyOfRange(rest, CommandTable.indexOfCommand(rest), rest.length);
     }
 
     /**
@@ -138,7 +179,7 @@ final class RedirectionParser {
 
     private TokenizedLine parseRedirection(int index) {
         int start = line.tokens().get(index).start();
-        if (countLiteralQuotes(index) % 2 == 1) { // As in: put k {"a":"x | y"}
+        if (countLiteralQuotes(index) % 2 == 1) { // As in: expect get k {"a":"x | y"}
             return error(
                     "an unquoted " + args[index].charAt(0) + " is inside a value: quote the whole argument", start);
         } else if (source.startsWith("||", start)) {
@@ -178,6 +219,11 @@ final class RedirectionParser {
         return line.state() == LineState.COMPLETE
                 ? new TokenizedLine(LineState.INVALID, line.tokens(), message, offset, line.commentOffset(), null, null)
                 : line;
+    }
+
+    private static String describeInValue(String command, char operator) {
+        return "an unquoted " + operator + " does not redirect '" + command + "', because it may be part of the value:"
+                + " quote the whole value, or write COMMAND \\| SHELL-COMMAND for a pipe";
     }
 
     private String describe(char operator) {

@@ -98,7 +98,7 @@ final class ReplTest {
         assertThat(file).hasContent("an older, longer text");
         typeLines("get a >" + name, "get a >> " + name + " # again");
         assertThat(file).hasContent("11");
-        assertThat(typeLines("put b 2 > " + CliText.quote(home.resolve("none/x").toString())))
+        assertThat(typeLines("incr b > " + CliText.quote(home.resolve("none/x").toString())))
                 .contains("Cannot write");
         assertThat(node.writtenKeys()).containsExactly("a");
         typeLines("keys none > " + name);
