@@ -2,6 +2,7 @@ package kvctl.node;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import ch.qos.logback.core.joran.spi.JoranException;
 import java.io.ByteArrayOutputStream;
@@ -98,6 +99,16 @@ class NodeMainTest {
                     .contains(exit == 0 ? "stopped" : "did not stop in time");
             node = NodeProcess.start(topology, "solo", data);
             assertThat(client.get("a")).isEqualTo("2");
+        }
+    }
+
+    @Test
+    void nodeWithoutANativeLinkerServesAndWarnsOfOtherUsers() throws Exception {
+        node = NodeProcess.start(List.of("-Djdk.internal.foreign.CABI=UNSUPPORTED"), topology, "solo", data);
+        await().until(() -> !node.isAlive() || Files.readString(node.stdoutFile()).contains("ready: solo"));
+        assertThat(node.stdoutFile()).content().containsPattern("WARN.*other users of this machine can read and write");
+        try (KvClient client = createClient()) {
+            client.put("a", "1");
         }
     }
 

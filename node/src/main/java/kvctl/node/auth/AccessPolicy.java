@@ -59,7 +59,7 @@ public final class AccessPolicy {
         return new AccessPolicy(adminTokens, dataTokens, readTokens, true);
     }
 
-    /** Returns whether this policy applies to a user of the node's machine who does not own the node. */
+    /** Returns whether this policy applies to a user of the node's machine who is not known to own the node. */
     public boolean isForOtherUsers() {
         return isForOtherUsers;
     }

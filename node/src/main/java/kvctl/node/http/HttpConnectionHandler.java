@@ -395,10 +395,12 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                     HttpResponseStatus.FORBIDDEN, "The token is read-only: send the data token for this request.");
         }
         if (role == AccessPolicy.Role.NOBODY) {
-            String missing = access.isForOtherUsers()
-                    ? gateway.cluster().localNode().name() + LocalUserGuard.REJECTION + "."
-                    : MISSING_TOKEN_MESSAGE;
-            throw new HttpException(HttpResponseStatus.UNAUTHORIZED, token.isEmpty() ? missing : "The token is wrong.")
+            String message = token.isEmpty() ? MISSING_TOKEN_MESSAGE : "The token is wrong.";
+            if (token.isEmpty() && access.isForOtherUsers()) {
+                String node = gateway.cluster().localNode().name();
+                message = LocalUserGuard.refuseRequest(ctx.channel(), node);
+            }
+            throw new HttpException(HttpResponseStatus.UNAUTHORIZED, message)
                     .withHeader(HttpHeaderNames.WWW_AUTHENTICATE, "Bearer");
         }
     }

@@ -90,7 +90,7 @@ final class RespSession {
         }
         if (role == AccessPolicy.Role.NOBODY) {
             return Reply.error("NOAUTH Authentication required."
-                    + (access.isForOtherUsers() ? " This node" + LocalUserGuard.REJECTION + "." : ""));
+                    + (access.isForOtherUsers() ? " " + LocalUserGuard.refuseRequest(channel, "This node") : ""));
         }
         if (role == AccessPolicy.Role.READ && !command.isAllowedWithReadToken()) {
             return Reply.error("NOPERM this user has no permissions to run the '" + command.lowerCaseName()

@@ -109,6 +109,7 @@ public final class Server {
     private final Map<Integer, InboundConnection> peerConnections = new ConcurrentHashMap<>();
     private final TlsHandshakeQueue handshakes;
     private final ConnectionRejectionLogLimiter rejectionLogLimiter = new ConnectionRejectionLogLimiter();
+    private OpenFileBudget files;
     private ConnectionLimiter limiter;
 
     /** The size of the response that an embedded client is passing to its HTTP or RESP connection. */
@@ -133,6 +134,7 @@ public final class Server {
     private Consumer<ChannelPipeline> httpInitializer;
     private Consumer<ChannelPipeline> respInitializer;
     private @Nullable LocalUserGuard localUserGuard;
+    private @Nullable AcceptorThread acceptor;
     private @Nullable Channel serverChannel;
     private ScheduledFuture<?> timeoutCheck;
     private ScheduledFuture<?> stallCheck;
@@ -167,7 +169,7 @@ public final class Server {
     }
 
     private ConnectionLimiter createLimiter(long openFileLimit) {
-        OpenFileBudget files = new OpenFileBudget(openFileLimit);
+        files = new OpenFileBudget(openFileLimit);
         return new ConnectionLimiter(nodeName(), memory, files, self.tls() != null, this::logConnectionRejection);
     }
 
@@ -253,8 +255,7 @@ public final class Server {
         localUserGuard = LocalUserGuard.open(self, address);
         ChannelFactory<NioServerSocketChannel> channelFactory =
                 () -> new DirectWriteChannel.Acceptor(self.tls() != null);
-        ChannelFuture bound = new ServerBootstrap()
-                .group(eventLoops)
+        ChannelFuture bound = createBootstrap(eventLoops)
                 .channelFactory(channelFactory)
                 .option(ChannelOption.SO_REUSEADDR, true)
                 // All clients may connect at once, for example after a restart. The operating system caps this value.
@@ -287,10 +288,15 @@ public final class Server {
                 () -> disconnectStalledClient(maxStallMs), maxStallMs, maxStallMs / 10 + 1, TimeUnit.MILLISECONDS);
     }
 
-    private void initConnection(Channel accepted) {
-        if (localUserGuard != null) {
-            localUserGuard.identify(accepted);
+    private ServerBootstrap createBootstrap(EventLoopGroup eventLoops) {
+        if (localUserGuard == null) {
+            return new ServerBootstrap().group(eventLoops);
         }
+        acceptor = new AcceptorThread(nodeName(), files.maxReserved(), localUserGuard::identify);
+        return acceptor.createBootstrap(eventLoops);
+    }
+
+    private void initConnection(Channel accepted) {
         TcpKeepAlive.enable(accepted);
         if (faults.isEnabled()) {
             accepted.pipeline().addLast(PartitionFilter.forInboundConnection(faults));
@@ -437,7 +443,7 @@ public final class Server {
     HelloReply.@Nullable Refused validateHello(Hello hello, boolean hasNodeCertificate, Channel channel) {
         AccessPolicy access = accessPolicy(channel);
         HelloReply.Refused rejection = access.isForOtherUsers() && !access.isKnownToken(hello.token())
-                ? new HelloReply.Refused(HelloReply.Code.OTHER_USER, nodeName() + LocalUserGuard.REJECTION)
+                ? LocalUserGuard.refusalOf(channel, nodeName())
                 : self.validateHello(hello, hasNodeCertificate);
         if (rejection == null && stopping) {
             rejection = new HelloReply.Refused(HelloReply.Code.STOPPING, nodeName() + " is stopping.");
@@ -661,6 +667,7 @@ public final class Server {
         }
         handshakes.close();
         if (localUserGuard != null) {
+            acceptor.close();
             localUserGuard.close();
         }
     }

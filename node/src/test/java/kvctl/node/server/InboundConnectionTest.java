@@ -6,6 +6,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -15,6 +16,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.KnownPeers;
+import kvctl.node.auth.LocalUserGuard;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.fault.FaultRegistry;
 import kvctl.node.fault.PartitionFilter;
@@ -42,6 +44,8 @@ import kvctl.protocol.RefusalText;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -234,6 +238,22 @@ class InboundConnectionTest {
                 .isInstanceOfSatisfying(
                         Frame.Answer.class,
                         response -> assertThat(response.response()).isInstanceOf(Response.FaultsReply.class));
+    }
+
+    /** An embedded channel has no socket, like a Windows program under WSL. */
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void clientWithoutASocketIsNotTakenForAnotherUser() throws Exception {
+        Server server = createServer(new Inbox(10, 1000, 2, 100 << 20));
+        EmbeddedChannel channel =
+                new EmbeddedChannel(new FrameDecoder(1000), new FrameEncoder(), new InboundConnection(server));
+        try (LocalUserGuard guard = LocalUserGuard.open(self, new InetSocketAddress("127.0.0.1", 0))) {
+            guard.identify(channel);
+        }
+        send(channel, Hello.ofClient("test", "c"));
+        HelloReply.Refused refusal = (HelloReply.Refused) readSentFrames(channel).getFirst();
+        assertThat(refusal.code()).isEqualTo(HelloReply.Code.FORBIDDEN);
+        assertThat(refusal.message()).startsWith("n1 cannot tell which user").contains("WSL", "token");
     }
 
     @Test
