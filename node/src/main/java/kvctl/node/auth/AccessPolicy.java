@@ -152,7 +152,8 @@ public final class AccessPolicy {
         } else if (isDataRequest(request)) {
             return Role.DATA;
         }
-        return isKeyRead(request) || isStatusRequest(request) ? Role.READ : Role.ADMIN;
+        boolean isRead = isKeyRead(request) || isStatusRequest(request) || request instanceof Request.ReadSnapshot;
+        return isRead ? Role.READ : Role.ADMIN;
     }
 
     /** Returns whether a request reads, watches or writes keys. */
