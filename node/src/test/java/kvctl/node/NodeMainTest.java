@@ -105,7 +105,8 @@ class NodeMainTest {
     @Test
     void nodeWithoutANativeLinkerServesAndWarnsOfOtherUsers() throws Exception {
         node = NodeProcess.start(List.of("-Djdk.internal.foreign.CABI=UNSUPPORTED"), topology, "solo", data);
-        await().until(() -> !node.isAlive() || Files.readString(node.stdoutFile()).contains("ready: solo"));
+        await().until(() ->
+                !node.isAlive() || Files.readString(node.stdoutFile()).contains("ready: solo"));
         assertThat(node.stdoutFile()).content().containsPattern("WARN.*other users of this machine can read and write");
         try (KvClient client = createClient()) {
             client.put("a", "1");

@@ -157,7 +157,8 @@ final class OtherUserTest {
     @Test
     void socketThatIsBoundToTheLoopbackDeviceHasAnOwner() throws Exception {
         start(false, "");
-        String get = "curl -sS --noproxy '*' --interface lo http://" + cluster.node(1).address() + "/v1/kv/k";
+        String get = "curl -sS --noproxy '*' --interface lo http://"
+                + cluster.node(1).address() + "/v1/kv/k";
         assertThat(runAsNobody(get, new byte[0])).contains(RefusalText.OTHER_USER);
         Process asOwner = new ProcessBuilder("bash", "-c", get).start();
         assertThat(asOwner.getInputStream()).hasContent(SECRET);

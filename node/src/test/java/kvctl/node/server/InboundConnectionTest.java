@@ -251,7 +251,8 @@ class InboundConnectionTest {
             guard.identify(channel);
         }
         send(channel, Hello.ofClient("test", "c"));
-        HelloReply.Refused refusal = (HelloReply.Refused) readSentFrames(channel).getFirst();
+        HelloReply.Refused refusal =
+                (HelloReply.Refused) readSentFrames(channel).getFirst();
         assertThat(refusal.code()).isEqualTo(HelloReply.Code.FORBIDDEN);
         assertThat(refusal.message()).startsWith("n1 cannot tell which user").contains("WSL", "token");
     }
