@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The owner of every {@link Call}: it admits, sends and completes calls, and leaves their destinations to
- * {@link NodeChooser} and their retries to {@link CallRetrier}. Only these three change a call; the policies return decisions.
+ * {@link NodeChooser} and their retries to {@link CallRetrier}. Only these three change a call, except that {@code TimeoutExtender} moves
+ * deadlines; the policies return decisions.
  * It runs on the transport's event
  * loop and has no threads, clock or random source of its own, so the simulator can run it unmodified.
  *
@@ -56,7 +57,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
     private final ClientEventListener events;
     private final Runnable onCallFinished;
     private final Consumer<Call> onSubmit = this::submit;
-    private final ConnectionManager connections;
+    final ConnectionManager connections;
     private final CallRouter router;
     private final FlowController flow;
     private final SessionManager sessions;
