@@ -7,7 +7,9 @@ import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterState;
 import kvctl.ops.diagnosis.Cause;
 import kvctl.ops.diagnosis.Diagnosis;
+import kvctl.ops.diagnosis.DiagnosisText;
 import kvctl.ops.diagnosis.ObstacleFinder;
+import kvctl.ops.diagnosis.SevereFaults;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -89,13 +91,25 @@ public final class StateWait {
         if (reason != null) {
             lossCheck.accept(view);
         } else if (state.equals(HEALTHY)) {
-            return describeFailingWrites(context.connection().diagnose(view));
+            return describeFailingRequests(context.connection().diagnose(view));
         }
         return reason;
     }
 
     private @Nullable String describeFailingWrites(Diagnosis diagnosis) {
         return diagnosis.isWritable() ? null : context.describe(diagnosis).availability();
+    }
+
+    private @Nullable String describeFailingRequests(Diagnosis diagnosis) {
+        if (diagnosis.servesRequests()) {
+            return null;
+        }
+        List<String> faults = SevereFaults.find(diagnosis).stream()
+                .map(DiagnosisText::faultName)
+                .toList();
+        return faults.isEmpty()
+                ? context.describe(diagnosis).availability()
+                : "requests may fail because of " + DiagnosisText.list(faults, "and");
     }
 
     /**
@@ -112,10 +126,10 @@ public final class StateWait {
     private List<Cause> findObstacles(ObstacleFinder obstacles) {
         ShardMap map = obstacles.diagnosis().servingMap();
         return switch (state) {
-            case WRITABLE -> obstacles.ofWrites();
+            case WRITABLE -> obstacles.ofAcknowledgements();
             case HEALTHY -> {
                 List<Cause> causes = obstacles.ofNodes(id -> true);
-                yield causes.isEmpty() ? obstacles.ofWrites() : causes;
+                yield causes.isEmpty() ? obstacles.ofRequests() : causes;
             }
             case MIGRATED -> obstacles.ofMoves();
             default ->

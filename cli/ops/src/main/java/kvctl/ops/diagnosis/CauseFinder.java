@@ -129,7 +129,7 @@ public final class CauseFinder {
         return causes;
     }
 
-    private Cause ofFaults(List<FaultStatus> faults) {
+    Cause ofFaults(List<FaultStatus> faults) {
         return Cause.of(DiagnosisText.list(
                                 faults.stream().map(DiagnosisText::faultName).toList(), "and")
                         + (faults.size() == 1 ? " is" : " are") + " active.")

@@ -571,14 +571,25 @@ public final class Diagnosis {
     }
 
     /**
-     * Returns whether every shard has a leader that is connected to a majority with space, and none is frozen. A fault may
-     * still delay a write beyond its timeout.
+     * Returns whether every shard has a leader that is connected to a majority with space, and that sends its replies, and
+     * none is frozen. A fault may still delay a write beyond its timeout.
      */
     public boolean isWritable() {
         return shards.stream().map(ShardDiagnosis::server).allMatch(group -> group != null && acceptsWrites(group));
     }
 
+    /** Returns whether every shard {@linkplain #isWritable is writable}, and nothing is known to make requests fail. */
+    public boolean servesRequests() {
+        return isWritable()
+                && shards.stream().noneMatch(ShardDiagnosis::hasStalledReads)
+                && SevereFaults.find(this).isEmpty();
+    }
+
     private boolean acceptsWrites(GroupDiagnosis group) {
+        Predicate<Fault> dropsReplies = rule -> rule instanceof Fault.DropReplies && rule.concerns(group.leaderId());
+        if (faults.stream().anyMatch(fault -> hasRule(fault, dropsReplies))) {
+            return false;
+        }
         return group.state() == GroupDiagnosis.State.AVAILABLE
                 || group.state() == GroupDiagnosis.State.UNKNOWN
                         && !group.waitsForCopy()

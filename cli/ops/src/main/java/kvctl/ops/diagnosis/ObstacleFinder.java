@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.health.GroupDiagnosis.State;
 import kvctl.node.health.NodeCondition;
+import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Suggestion;
 
@@ -72,6 +73,27 @@ public record ObstacleFinder(Diagnosis diagnosis, DiagnosisText text) {
         return concat(
                 ofGroups(group -> diagnosis.shards().stream().anyMatch(shard -> group.equals(shard.server()))),
                 diagnosis.shards().stream().anyMatch(ShardDiagnosis::isFrozen) ? ofShardMoves() : List.of());
+    }
+
+    /** Returns why some shard accepts no writes, or does not acknowledge them. */
+    public List<Cause> ofAcknowledgements() {
+        return ofWritesOr(SevereFaults.findReplyDrops(diagnosis).stream()
+                .filter(fault -> fault.rules().stream()
+                        .anyMatch(rule -> diagnosis.groups().stream()
+                                .anyMatch(group -> rule.fault().concerns(group.leaderId()))))
+                .toList());
+    }
+
+    /** Returns why requests fail. */
+    public List<Cause> ofRequests() {
+        return ofWritesOr(SevereFaults.find(diagnosis));
+    }
+
+    private List<Cause> ofWritesOr(List<FaultStatus> faults) {
+        List<Cause> causes = ofWrites();
+        return !causes.isEmpty() || faults.isEmpty()
+                ? causes
+                : List.of(text.causeFinder().ofFaults(faults));
     }
 
     /** Returns why the moves of shards or, once there are none, of replicas cannot finish. */

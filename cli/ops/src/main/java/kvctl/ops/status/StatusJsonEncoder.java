@@ -27,7 +27,7 @@ final class StatusJsonEncoder {
                 .writeField("schema", "kvctl/status/1")
                 .writeField("cluster", cluster);
         json.writeField("cluster_id", view.map().clusterId());
-        json.writeField("healthy", view.isSettled());
+        json.writeField("healthy", view.isSettled() && diagnosis.servesRequests());
         json.beginContainer("nodes", '[');
         for (ClusterState.Node node : view.nodes()) {
             NodeRow row = NodeRow.forNode(view, node);

@@ -17,8 +17,8 @@ import picocli.CommandLine.Parameters;
 /** The {@code wait} command, which polls the cluster until it reaches a given state or the timeout expires. */
 @Command(
         header = "Wait until the cluster reaches a state; exit with 10 if that takes longer than --timeout.",
-        description = "%nwritable: every shard accepts writes. healthy: in addition, every node responds, and every "
-                + "group has a leader that all its replicas follow. "
+        description = "%nwritable: every shard accepts writes. healthy: in addition, every node responds, every "
+                + "group has a leader that all its replicas follow, and no fault makes requests fail. "
                 + "leader:GROUP: the group has a leader; GROUP is its name or the number of one of its shards. "
                 + "leader-of:KEY: the group that stores the key has a leader. ready:NODE: the node responds, knows "
                 + "the leaders of its groups and has caught up with them. migrated: no shard and no replica is "
