@@ -71,8 +71,13 @@ final class RedisAtomicityTest {
         return keyCommands(RedisCommand.Kind.READ).filter(command -> command.lastKey < 0);
     }
 
-    static Stream<RedisCommand> commandsWithAnyNumberOfKeys() {
-        return Stream.concat(writesOfAnyNumberOfKeys(), readsOfAnyNumberOfKeys());
+    static Stream<RedisCommand> commandsThatCountKeys() {
+        return Stream.of(RedisCommand.DEL, RedisCommand.UNLINK, RedisCommand.EXISTS, RedisCommand.TOUCH);
+    }
+
+    static Stream<RedisCommand> commandsWithAnyNumberOfValues() {
+        return Stream.concat(writesOfAnyNumberOfKeys(), readsOfAnyNumberOfKeys())
+                .filter(command -> commandsThatCountKeys().noneMatch(command::equals));
     }
 
     private static List<String> keys(String prefix, int count) {
@@ -151,7 +156,7 @@ final class RedisAtomicityTest {
     }
 
     @ParameterizedTest
-    @MethodSource("commandsWithAnyNumberOfKeys")
+    @MethodSource("commandsWithAnyNumberOfValues")
     void commandThatIsTooLargeToBeAtomicIsRefused(RedisCommand command) {
         List<String> keys = keys("{large" + command + "}", Request.GetMany.MAX_KEYS + 1);
         putAll(keys.subList(0, 1));
@@ -159,6 +164,24 @@ final class RedisAtomicityTest {
             assertThatThrownBy(() -> send(jedis, command, keys))
                     .hasMessageContaining(command == RedisCommand.MSETNX ? "1024 keys" : "redis_split_mset");
             assertThat(jedis.mget(keys.get(0), keys.get(1))).containsExactly("v", null);
+        }
+    }
+
+    @ParameterizedTest
+    @MethodSource("commandsThatCountKeys")
+    void commandThatCountsKeysIsSplitIfItIsTooLarge(RedisCommand command) {
+        List<String> many = keys("{many" + command + "}", Request.GetMany.MAX_KEYS + 1);
+        putAll(many.subList(0, Limits.MAX_TXN_STEPS));
+        putAll(List.of(many.getLast()));
+        List<String> large = keys("{heavy}", Limits.MAX_TXN_ACCESSED_BYTES / Limits.MAX_VALUE_BYTES + 1);
+        large.forEach(key -> client.put(key, "x".repeat(Limits.MAX_VALUE_BYTES)));
+        boolean isDelete = command.kind == RedisCommand.Kind.WRITE;
+        try (Jedis jedis = connect(cluster)) {
+            assertThat(send(jedis, command, many)).isEqualTo(Limits.MAX_TXN_STEPS + 1L);
+            assertThat(send(jedis, command, large)).isEqualTo((long) large.size());
+
+            assertThat(jedis.exists(many.getFirst(), many.getLast(), large.getFirst(), large.getLast()))
+                    .isEqualTo(isDelete ? 0 : 4);
         }
     }
 

@@ -31,7 +31,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Executes one of the commands whose keys may be in several shards: {@code MGET}, {@code EXISTS}, {@code TOUCH},
  * {@code DEL}, {@code UNLINK} and {@code MSET}. The keys of each shard form a part, which is read or written atomically.
- * A part is a list of indexes into the command's keys. Used only on the event loop.
+ * A part that exceeds the limits of one request is split, except that a command with values needs the topology's
+ * permission for that. A part is a list of indexes into the command's keys. Used only on the event loop.
  */
 final class MultiKeyCommandExecutor {
     private static final String SPLIT_SETTING = "redis_split_mset: true";
@@ -76,7 +77,8 @@ final class MultiKeyCommandExecutor {
         this.args = args;
         this.keys = command.extractKeys(args);
         this.allowStale = allowStale;
-        this.maySplit = gateway.cluster().topology().service().redisSplitMset();
+        boolean hasValues = command == RedisCommand.MSET || command == RedisCommand.MGET;
+        this.maySplit = !hasValues || gateway.cluster().topology().service().redisSplitMset();
         this.values = new Reply[command == RedisCommand.MGET ? keys.size() : 0];
     }
 
@@ -186,7 +188,7 @@ final class MultiKeyCommandExecutor {
         };
     }
 
-    /** Splits a part that is too large, if the topology allows that. Any other failure ends the command. */
+    /** Splits a part that is too large, if that is allowed. Any other failure ends the command. */
     private @Nullable Void onPartFailed(List<Integer> part, KvException failure) {
         boolean isNotApplied = failure.outcome() == KvException.Outcome.NOT_APPLIED;
         boolean isTooLarge = isNotApplied && part.size() > 1 && failure.code() == KvException.Code.BAD_REQUEST;
