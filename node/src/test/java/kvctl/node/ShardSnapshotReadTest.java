@@ -13,6 +13,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.protocol.Response;
+import kvctl.protocol.SavedSessions;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -122,5 +123,29 @@ class ShardSnapshotReadTest {
         }
         KvException limitError = catchThrowableOfType(KvException.class, () -> readPage(leader, 0, EMPTY_KEY));
         assertThat(limitError.code()).isEqualTo(KvException.Code.BUSY);
+    }
+
+    @Test
+    void backupClosesAnotherReadersSnapshotButNotThatOfABackup() {
+        List<Response.ViewPage> others = new ArrayList<>();
+        List<Response.ViewPage> backups = new ArrayList<>();
+        for (int i = 0; i < 8; i++) {
+            others.add((Response.ViewPage) readPage(1, 0, EMPTY_KEY).response());
+        }
+        for (int i = 0; i < 8; i++) {
+            backups.add(openForBackup());
+        }
+
+        assertThat(catchThrowableOfType(KvException.class, this::openForBackup).code())
+                .isEqualTo(KvException.Code.BUSY);
+        backups.forEach(page -> readPage(1, page.viewId(), nextStartKey(page)));
+        KvException closed = catchThrowableOfType(
+                KvException.class, () -> readPage(1, others.getFirst().viewId(), EMPTY_KEY));
+        assertThat(closed.code()).isEqualTo(KvException.Code.CONFLICT);
+    }
+
+    private Response.ViewPage openForBackup() {
+        Result first = client.await(client.admin().sessionPageAsync(SHARD, 1, 0, SavedSessions.Id.ZERO));
+        return ((Response.SessionPage) first.response()).keys();
     }
 }

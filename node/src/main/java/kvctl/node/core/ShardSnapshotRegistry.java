@@ -1,7 +1,9 @@
 package kvctl.node.core;
 
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
@@ -58,7 +60,11 @@ final class ShardSnapshotRegistry {
      * @param initialDiskBytes the size of the storage when the snapshot was opened
      */
     private record OpenSnapshot(
-            @Nullable ShardSnapshot view, long lastReadMs, long initialDiskBytes, ReadPosition position) {
+            @Nullable ShardSnapshot view,
+            long lastReadMs,
+            long initialDiskBytes,
+            ReadPosition position,
+            boolean isForBackup) {
         void close() {
             if (view != null) {
                 view.close();
@@ -88,7 +94,8 @@ final class ShardSnapshotRegistry {
      */
     Response open(KvStateMachine machine, Request.OfSnapshot request, boolean allowsFrozen, long nowMs) {
         int shardId = request.shardId();
-        if (openViews.size() >= MAX_OPEN_VIEWS) {
+        boolean isForBackup = request instanceof Request.ReadSessions;
+        if (openViews.size() >= MAX_OPEN_VIEWS && !(isForBackup && closeSnapshotOfOtherReader())) {
             return new Refused(
                     Code.BUSY, "The node already has " + MAX_OPEN_VIEWS + " shard snapshots open for readers.", 0);
         }
@@ -100,8 +107,21 @@ final class ShardSnapshotRegistry {
         }
         // The snapshot id is never 0, because a request with id 0 opens a new snapshot.
         long id = random.nextLong() | 1;
-        openViews.put(id, new OpenSnapshot(view, nowMs, storage.diskUsage().bytes(), new ReadPosition(FIRST_KEY, 0)));
+        long diskBytes = storage.diskUsage().bytes();
+        openViews.put(id, new OpenSnapshot(view, nowMs, diskBytes, new ReadPosition(FIRST_KEY, 0), isForBackup));
         return readPage(id, request, pageBytes(id, nowMs), nowMs);
+    }
+
+    /**
+     * Closes the least recently read snapshot that is not for a backup, and returns false if there is none. Clients that
+     * may only read keys can thus not prevent a backup.
+     */
+    private boolean closeSnapshotOfOtherReader() {
+        Optional<Long> id = openViews.keySet().stream()
+                .filter(each -> !openViews.get(each).isForBackup())
+                .min(Comparator.comparingLong(each -> openViews.get(each).lastReadMs()));
+        id.ifPresent(each -> openViews.remove(each).close());
+        return id.isPresent();
     }
 
     /** Returns the size of a snapshot's next page. Beside clients, only a distant reader gets more than one slice. */
@@ -162,7 +182,8 @@ final class ShardSnapshotRegistry {
             // The shards that the reader opens later grow meanwhile. No writer is slowed, because the reader may be
             // slow.
             budget.progress().report(id, new Progress(0, position.confirmedBytes(), storedBytes.getAsLong()), null);
-            openViews.put(id, new OpenSnapshot(found.view(), nowMs, found.initialDiskBytes(), position));
+            openViews.put(
+                    id, new OpenSnapshot(found.view(), nowMs, found.initialDiskBytes(), position, found.isForBackup()));
         } else {
             found.view().close();
             openViews.remove(id);
@@ -193,7 +214,8 @@ final class ShardSnapshotRegistry {
                 return each;
             }
             each.close();
-            return new OpenSnapshot(null, each.lastReadMs(), each.initialDiskBytes(), each.position());
+            return new OpenSnapshot(
+                    null, each.lastReadMs(), each.initialDiskBytes(), each.position(), each.isForBackup());
         });
     }
 
