@@ -60,6 +60,6 @@ final class CancelledWriteTest {
 
     /** Returns the keys, versions and values, and whether each key has a TTL. The remaining time counts down. */
     private static String readVersions(SimulatedShell kvctl) {
-        return kvctl.run("scan -o tsv").assertSuccess().out().replaceAll("ttl_ms=\\d+", "ttl");
+        return kvctl.run("export --no-header").assertSuccess().out().replaceAll("ttl_ms=\\d+", "ttl");
     }
 }

@@ -263,6 +263,9 @@ public final class FakeNode implements AutoCloseable {
         if (request instanceof Request.Get get) {
             return machine.reader().get(shardOf(get), get);
         }
+        if (request instanceof Request.GetMany get) {
+            return machine.reader().getMany(shardOf(get), get);
+        }
         if (request instanceof Request.Scan scan) {
             return scan.limit() == Request.Scan.COUNT
                     ? machine.reader().countKeys(scan)

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * Protects the file that a new backup is about to replace. Only an empty file or an earlier backup of the same cluster
  * is overwritten. Any other file is renamed, so that a scheduled backup neither destroys it nor begins to fail.
  */
-final class ExistingFileGuard {
+public final class ExistingFileGuard {
     private ExistingFileGuard() {}
 
     /** Renames the file at the path, unless there is none or the new backup supersedes it. */
@@ -26,10 +26,20 @@ final class ExistingFileGuard {
         Path existing = SymbolicLinks.resolve(path);
         String reason = context.cancellation().callCancellably(() -> findReasonToKeep(existing, next));
         if (reason != null) {
-            Path kept = PlatformFiles.findUnusedNumberedPath(existing);
-            PlatformFiles.rename(existing, kept);
-            context.listener().warning("The previous " + path + " " + reason + ", so it was renamed to " + kept + ".");
+            keep(context, path, reason);
         }
+    }
+
+    /**
+     * Gives the file at the path a numbered name, and warns about that.
+     *
+     * @param reason continues "The previous FILE"
+     */
+    public static void keep(OperationContext context, Path path, String reason) throws IOException {
+        Path existing = SymbolicLinks.resolve(path);
+        Path kept = PlatformFiles.findUnusedNumberedPath(existing);
+        PlatformFiles.rename(existing, kept);
+        context.listener().warning("The previous " + path + " " + reason + ", so it was renamed to " + kept + ".");
     }
 
     private static @Nullable String findReasonToKeep(Path existing, BackupSummary next) {

@@ -135,13 +135,8 @@ public record ScanPrinter(OperationContext context, ResultOutput output) {
     }
 
     private void writeRow(Request request, RowWriter rows, Response.Row row) {
-        Object[] cells = selectFields(request, row.key(), row.version(), Column.nullIfZero(row.ttlMs()), row.value())
-                .toArray();
-        if (request.keysOnly() || KeyReport.showsTtlColumn(output)) {
-            rows.writeRow(cells);
-        } else {
-            rows.writeRowWithTtlCell(row.ttlMs(), cells);
-        }
+        rows.writeRow(selectFields(request, row.key(), row.version(), Column.nullIfZero(row.ttlMs()), row.value())
+                .toArray());
     }
 
     /** Returns the column definitions or the cells that a scan prints. Only some output formats include the TTL. */

@@ -53,9 +53,10 @@ final class CsvEntryReader implements EntryReader {
      * The zero-based indexes of the key, value and TTL columns of a table, and its number of columns.
      *
      * @param ttl the index of the TTL column, or -1 if there is none
+     * @param expiresAt the index of the column for absolute expiry times, or -1 if there is none
      * @param unnamed the indexes of the columns whose cells must be empty, because they have no name
      */
-    record ColumnLayout(int key, int value, int ttl, int count, List<Integer> unnamed) {}
+    record ColumnLayout(int key, int value, int ttl, int expiresAt, int count, List<Integer> unnamed) {}
 
     CsvEntryReader(ImportLexer text, Dialect dialect, ColumnLayout columns, FormulaUnescaper escapes) {
         this.text = text;
@@ -81,7 +82,8 @@ final class CsvEntryReader implements EntryReader {
             if (cells.getFirst().isBlank() && cells.stream().allMatch(String::isBlank)) {
                 continue; // Spreadsheets often write rows that contain only empty cells.
             }
-            String ttl = extractTtl(cells);
+            String ttl = extractCell(cells, columns.ttl(), RowWriter.TTL_CELL_PREFIX);
+            String expiresAt = extractCell(cells, columns.expiresAt(), RowWriter.EXPIRES_AT_CELL_PREFIX);
             checkCellCount(start, cells);
             for (int column : columns.unnamed()) {
                 if (column < cells.size() && !cells.get(column).isBlank()) {
@@ -93,21 +95,22 @@ final class CsvEntryReader implements EntryReader {
                     start,
                     decodeCell(start, cells.get(columns.key())),
                     decodeCell(start, cells.get(columns.value())),
-                    ttl);
+                    ttl,
+                    expiresAt);
         }
     }
 
     /**
-     * Returns the TTL of a row as text, or an empty string if it has none. The TTL comes from the TTL column or from an
-     * extra {@code ttl_ms=} cell, which is removed from {@code cells}.
+     * Returns the text of an optional cell, or an empty string if the row has none. Without such a column, it is the first
+     * extra cell if that has the prefix, and is removed from {@code cells}.
      */
-    private String extractTtl(List<String> cells) {
-        if (columns.ttl() >= 0) {
-            return columns.ttl() < cells.size() ? cells.get(columns.ttl()).strip() : "";
+    private String extractCell(List<String> cells, int column, String prefix) {
+        if (column >= 0) {
+            return column < cells.size() ? cells.get(column).strip() : "";
         }
-        boolean hasCell = cells.size() == columns.count() + 1
-                && cells.get(columns.count()).startsWith(RowWriter.TTL_CELL_PREFIX);
-        return hasCell ? cells.remove(columns.count()).substring(RowWriter.TTL_CELL_PREFIX.length()) : "";
+        boolean hasCell =
+                cells.size() > columns.count() && cells.get(columns.count()).startsWith(prefix);
+        return hasCell ? cells.remove(columns.count()).substring(prefix.length()) : "";
     }
 
     /** Returns whether the line is a table border, such as {@code |---|---|}, and not a row of cells. */

@@ -12,7 +12,7 @@ final class DuplicateKeyCheck {
     /** Bounds the memory. Later keys are compared only with these first ones. */
     private static final int MAX_TRACKED_KEYS = 100_000;
 
-    private record FirstEntry(int line, long valueChecksum, long ttlMs) {}
+    private record FirstEntry(int line, long valueChecksum, long expiry) {}
 
     private final Map<ByteBuffer, FirstEntry> firstEntries = new HashMap<>();
 
@@ -20,9 +20,9 @@ final class DuplicateKeyCheck {
         ByteBuffer key = ByteBuffer.wrap(entry.key());
         FirstEntry first = firstEntries.get(key);
         if (first == null && firstEntries.size() < MAX_TRACKED_KEYS) {
-            firstEntries.put(key, new FirstEntry(entry.line(), checksum(entry.value()), entry.ttlMs()));
+            firstEntries.put(key, new FirstEntry(entry.line(), checksum(entry.value()), entry.encodedExpiry()));
         } else if (first != null
-                && (first.ttlMs() != entry.ttlMs() || first.valueChecksum() != checksum(entry.value()))) {
+                && (first.expiry() != entry.encodedExpiry() || first.valueChecksum() != checksum(entry.value()))) {
             throw text.syntaxError(
                     new SourceReader.Position(entry.line(), 1),
                     "Key " + KeyTextCodec.formatForMessage(entry.key()) + " has another value or TTL in line "

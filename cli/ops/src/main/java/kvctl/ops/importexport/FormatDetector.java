@@ -259,7 +259,7 @@ public final class FormatDetector {
 
     private EntryReader openTableWithHeader(String first, char separator, List<String> names) throws IOException {
         SourceReader.Position start = text.position();
-        for (String name : List.of(KEY_COLUMN, VALUE_COLUMN, ImportEntry.TTL_FIELD)) {
+        for (String name : List.of(KEY_COLUMN, VALUE_COLUMN, ImportEntry.TTL_FIELD, ImportEntry.EXPIRES_AT_FIELD)) {
             if (names.indexOf(name) != names.lastIndexOf(name)) {
                 throw text.syntaxError(start, "The header has two columns '" + name + "'.", null);
             }
@@ -286,8 +286,9 @@ public final class FormatDetector {
         boolean hasVersions =
                 names.contains(VERSION_COLUMN) && !options.overrides().isIgnored(VERSION_COLUMN);
         String exportHeader = "key" + separator + "version" + separator + "value";
-        boolean isExportHeader =
-                first.equals(exportHeader) || first.equals(exportHeader + separator + ImportEntry.TTL_FIELD);
+        String ttlHeader = exportHeader + separator + ImportEntry.TTL_FIELD;
+        boolean isExportHeader = List.of(exportHeader, ttlHeader, ttlHeader + separator + ImportEntry.EXPIRES_AT_FIELD)
+                .contains(first);
         if (isExportHeader) {
             text.markAsExport();
         }
@@ -309,8 +310,8 @@ public final class FormatDetector {
      */
     private CsvEntryReader.ColumnLayout createLayout(SourceReader.Position start, List<String> names) {
         List<String> unknown = names.stream()
-                .filter(name ->
-                        !name.isEmpty() && !EXPORT_COLUMNS.contains(name) && !name.equals(ImportEntry.TTL_FIELD))
+                .filter(name -> !name.isEmpty() && !EXPORT_COLUMNS.contains(name))
+                .filter(name -> !name.equals(ImportEntry.TTL_FIELD) && !name.equals(ImportEntry.EXPIRES_AT_FIELD))
                 .toList();
         options.overrides().requireIgnored(text, start, "column", unknown);
         List<Integer> unnamed = IntStream.range(0, names.size())
@@ -321,6 +322,7 @@ public final class FormatDetector {
                 names.indexOf(KEY_COLUMN),
                 names.indexOf(VALUE_COLUMN),
                 names.indexOf(ImportEntry.TTL_FIELD),
+                names.indexOf(ImportEntry.EXPIRES_AT_FIELD),
                 names.size(),
                 unnamed);
     }

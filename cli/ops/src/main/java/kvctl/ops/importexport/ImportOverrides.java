@@ -36,7 +36,7 @@ public record ImportOverrides(boolean allowsPartial, List<String> ignoredNames, 
             throw text.syntaxError(
                     position,
                     "The " + kind + (first.isEmpty() ? " without a name" : " '" + first + "'")
-                            + " would be lost: only key, value and ttl_ms are stored.",
+                            + " would be lost: only key, value, ttl_ms and expires_at_ms are stored.",
                     options + " imports the rest; to keep an expiry time, give it as ttl_ms, in milliseconds from now");
         }
     }

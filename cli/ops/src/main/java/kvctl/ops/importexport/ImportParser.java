@@ -37,13 +37,12 @@ public final class ImportParser {
     public long parse(Input input, FormatDetector.FormatOptions options, Predicate<ImportEntry> consumer) {
         warnings.clear();
         DuplicateKeyCheck duplicates = new DuplicateKeyCheck();
-        boolean ignoresTtls = options.overrides().isIgnored(ImportEntry.TTL_FIELD);
+        long startMs = System.currentTimeMillis();
         long count = 0;
         try (ImportLexer text = new ImportLexer(options.file(), input.open())) {
             EntryReader entries = FormatDetector.openReader(text, options, warnings);
             for (ImportEntry read = entries.next(); read != null; read = entries.next()) {
-                ImportEntry entry = ignoresTtls ? read.withoutTtl() : read;
-
+                ImportEntry entry = read.withoutIgnoredExpiry(options.overrides());
                 if (!keepsLast) {
                     duplicates.check(text, entry);
                 }
@@ -51,6 +50,9 @@ public final class ImportParser {
                     return count;
                 }
                 count++;
+                if (entry.expiresAtMs() != 0 && entry.expiresAtMs() <= startMs) {
+                    warnOnce("Keys whose expiry time has passed expire at once, ", "as in line " + entry.line() + ".");
+                }
                 if (isSpaceOrTab(entry.key()[0]) || isSpaceOrTab(entry.key()[entry.key().length - 1])) {
                     warnOnce("The spaces ", "around the key in line " + entry.line() + " are part of it.");
                 }

@@ -154,7 +154,8 @@ public final class ImportWriter {
     private void send(Batch batch) {
         if (batch.entries.size() == 1) {
             ImportEntry entry = batch.entries.getFirst();
-            WriteRequest write = new WriteRequest(Op.PUT, entry.key(), 0, entry.value(), null, ack, entry.ttlMs());
+            WriteRequest write =
+                    new WriteRequest(Op.PUT, entry.key(), 0, entry.value(), null, ack, entry.encodedExpiry());
             pipeline.send(batch, entry.key(), entry.value().length, () -> keys.sendWrite(write));
             return;
         }
@@ -162,7 +163,7 @@ public final class ImportWriter {
         List<Txn.Write> puts = new ArrayList<>();
         for (ImportEntry entry : batch.entries) {
             batchKeys.add(ByteBuffer.wrap(entry.key()));
-            puts.add(Txn.Write.put(entry.key(), entry.value(), entry.ttlMs()));
+            puts.add(Txn.Write.put(entry.key(), entry.value(), entry.encodedExpiry()));
         }
         long costBytes = (long) ENTRY_COST_BYTES * puts.size() + 2L * batch.bytes;
         pipeline.send(batch, batchKeys, costBytes, () -> write(connection.client(), puts));

@@ -116,7 +116,7 @@ final class JsonEntryReader implements EntryReader {
         Map<String, String> otherFields = new LinkedHashMap<>();
         boolean isInArray = !isAtTopLevel();
         SourceReader.Position nullValuePosition = null;
-        String ttl = "";
+        Map<String, String> expiry = new HashMap<>();
         while (parser.nextToken() == JsonToken.PROPERTY_NAME) {
             SourceReader.Position position = input.tokenPosition();
             String name = parser.currentName();
@@ -138,8 +138,8 @@ final class JsonEntryReader implements EntryReader {
                 if (found.put(plain, readBytes(position, field)) != null) {
                     throw text.syntaxError(position, "The object has two fields '" + plain + "'.", null);
                 }
-            } else if (field.equals(ImportEntry.TTL_FIELD)) {
-                ttl = input.readValue();
+            } else if (field.equals(ImportEntry.TTL_FIELD) || field.equals(ImportEntry.EXPIRES_AT_FIELD)) {
+                expiry.put(field, input.readValue());
             } else {
                 otherFields.put(name, readOtherField());
             }
@@ -158,8 +158,10 @@ final class JsonEntryReader implements EntryReader {
             decodeBase64Fields(start, found, isInArray);
         }
         overrides.requireIgnored(text, start, "field", findFieldsWithContent(otherFields));
-        return ImportEntry.createValidated(
-                text, start, found.get("key"), found.get("value"), ttl.equals("null") ? "" : ttl);
+        expiry.values().removeIf("null"::equals);
+        String ttl = expiry.getOrDefault(ImportEntry.TTL_FIELD, "");
+        String expiresAt = expiry.getOrDefault(ImportEntry.EXPIRES_AT_FIELD, "");
+        return ImportEntry.createValidated(text, start, found.get("key"), found.get("value"), ttl, expiresAt);
     }
 
     /** Returns whether an entry comes from Consul. The first value that is not empty decides for the whole input. */

@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.function.Consumer;
 import kvctl.platform.PlatformFiles;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Response;
 
 /**
@@ -69,6 +70,7 @@ public final class RowSpool implements Closeable {
         run.segments.add(new Segment(start, file.position()));
         run.remainingRows += rows.size();
         run.hasTtls |= Response.Row.anyEnds(rows);
+        run.hasAbsoluteExpiry |= AbsoluteExpiry.isUsedBy(rows);
     }
 
     /** Forgets the rows of a shard, so that it can be read again. */
@@ -82,6 +84,10 @@ public final class RowSpool implements Closeable {
 
     public boolean hasTtls() {
         return runs.values().stream().anyMatch(run -> run.hasTtls);
+    }
+
+    public boolean hasAbsoluteExpiry() {
+        return runs.values().stream().anyMatch(run -> run.hasAbsoluteExpiry);
     }
 
     /** Removes all rows and passes them to the consumer in key order. Only one value is in memory at a time. */
@@ -118,6 +124,7 @@ public final class RowSpool implements Closeable {
         private final Deque<Segment> segments = new ArrayDeque<>();
         private long remainingRows;
         private boolean hasTtls;
+        private boolean hasAbsoluteExpiry;
 
         @Override
         public int read(byte[] bytes, int offset, int length) throws IOException {

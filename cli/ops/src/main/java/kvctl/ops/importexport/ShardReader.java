@@ -1,9 +1,12 @@
 package kvctl.ops.importexport;
 
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import kvctl.client.AdminClient;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
 import kvctl.client.Result;
@@ -11,17 +14,19 @@ import kvctl.ops.ClusterConnection;
 import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Limits;
+import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Copies the keys with a prefix from one shard to a {@link RowSpool}, as they were at a single point in time.
+ * Copies the keys with a prefix from one shard to a {@link RowSpool}, as they were at a single point in time. An
+ * absolute expiry time is {@linkplain AbsoluteExpiry encoded} in a row's TTL.
  *
  * <p>The reader begins with a scan, whose pages form a snapshot as long as they all have the same shard version. If the
  * version changes, it starts again from a snapshot that the node holds open, as a backup does. The scan comes first
- * because a snapshot needs the admin token, always begins at the shard's first key, and competes with backups.
+ * because a snapshot always begins at the shard's first key, and a node holds only a few of them open.
  */
 final class ShardReader {
     private static final int MAX_SNAPSHOTS = 10;
@@ -58,9 +63,8 @@ final class ShardReader {
             if (snapshotCount > 0 && e.code() == KvException.Code.FORBIDDEN) {
                 throw new UserException(
                         ExitCode.of(e.code().exitCode()),
-                        "Shard " + shard
-                                + " changed during the export, and reading a snapshot of it needs the admin token.",
-                        "use the admin token; 'scan' writes the same format without it, but may split a transaction",
+                        "Shard " + shard + " changed during the export, and its node refuses a snapshot of it.",
+                        "upgrade the nodes, or use the admin token, which nodes of release 12 need for a snapshot",
                         e);
             } else if (!isSnapshotOpen || !e.code().retryable() || snapshotCount == MAX_SNAPSHOTS) {
                 throw e;
@@ -92,16 +96,61 @@ final class ShardReader {
     }
 
     private boolean storeScanPage(long shardVersion, List<Response.Row> rows, byte[] nextKey) throws IOException {
-        if (scannedVersion != UNKNOWN_VERSION && scannedVersion != shardVersion) {
+        boolean hasChanged = scannedVersion != UNKNOWN_VERSION && scannedVersion != shardVersion;
+        List<Response.Row> exactRows = hasChanged ? null : withExactExpiry(rows);
+        if (exactRows == null) {
             restartFromSnapshot();
             return true;
         }
         scannedVersion = shardVersion;
-        spool.append(shard, rows);
+        spool.append(shard, exactRows);
         if (nextKey.length > 0) {
             pendingPage = requestScanPage(nextKey, Limits.MAX_BULK_PAGE_ROWS);
         }
         return nextKey.length > 0;
+    }
+
+    /**
+     * Returns the rows with their absolute expiry times, which a scan reports as TTLs. This reads the expiring keys again,
+     * and returns null if one of them has changed or expired meanwhile.
+     */
+    private @Nullable List<Response.Row> withExactExpiry(List<Response.Row> rows) {
+        List<byte[]> keys = rows.stream()
+                .filter(row -> row.ttlMs() != 0)
+                .map(Response.Row::key)
+                .toList();
+        Iterator<Response.Row> current = readWithoutValues(keys).iterator();
+        List<Response.Row> exactRows = new ArrayList<>();
+        for (Response.Row row : rows) {
+            if (row.ttlMs() == 0) {
+                exactRows.add(row);
+                continue;
+            }
+            Response.Row again = current.hasNext() ? current.next() : null;
+            if (again == null || again.version() != row.version() || !Arrays.equals(again.key(), row.key())) {
+                return null;
+            }
+            exactRows.add(new Response.Row(row.key(), row.value(), row.version(), again.ttlMs()));
+        }
+        return exactRows;
+    }
+
+    /** Returns the rows of those keys that exist, or no rows if the node refuses the read but may serve a snapshot. */
+    private List<Response.Row> readWithoutValues(List<byte[]> keys) {
+        if (keys.isEmpty()) {
+            return List.of();
+        }
+        try {
+            AdminClient admin = connection.client().with(reads).admin();
+            Result result = connection.await(admin.getManyAsync(new Request.GetMany(keys, false)));
+            return ((Response.Page) result.response()).rows();
+        } catch (KvException e) {
+            // The values may have grown beyond the limit of a read, or a full disk may prevent the expiry of a key.
+            if (e.code() == KvException.Code.BAD_REQUEST || e.code() == KvException.Code.BUSY) {
+                return List.of();
+            }
+            throw e;
+        }
     }
 
     /** A node does not check the age of a stale snapshot, so a read with a maximum age gets a linearizable one. */
@@ -119,13 +168,8 @@ final class ShardReader {
     }
 
     private boolean storeSnapshotPage(int nodeId, Response.ViewPage view) throws IOException {
-        // Unlike a scan, a snapshot reports an absolute expiry time as such.
-        long nowMs = System.currentTimeMillis();
-        List<Response.Row> rows = view.page().rows().stream()
-                .filter(row -> hasPrefix(row.key()))
-                .map(row -> new Response.Row(
-                        row.key(), row.value(), row.version(), AbsoluteExpiry.toTtlMs(row.ttlMs(), nowMs)))
-                .toList();
+        List<Response.Row> rows =
+                view.page().rows().stream().filter(row -> hasPrefix(row.key())).toList();
         spool.append(shard, rows);
         isSnapshotOpen = view.page().more();
         if (isSnapshotOpen) {

@@ -18,9 +18,9 @@ import kvctl.text.UserException;
  */
 final class UnnamedColumnDetector {
     private static final int MAX_SAMPLE_ROWS = 100;
-    private static final ColumnLayout KEY_VALUE = new ColumnLayout(0, 1, -1, 2, List.of());
-    private static final ColumnLayout VALUE_KEY = new ColumnLayout(1, 0, -1, 2, List.of());
-    private static final ColumnLayout KEY_VERSION_VALUE = new ColumnLayout(0, 2, -1, 3, List.of());
+    private static final ColumnLayout KEY_VALUE = new ColumnLayout(0, 1, -1, -1, 2, List.of());
+    private static final ColumnLayout VALUE_KEY = new ColumnLayout(1, 0, -1, -1, 2, List.of());
+    private static final ColumnLayout KEY_VERSION_VALUE = new ColumnLayout(0, 2, -1, -1, 3, List.of());
 
     private final ImportLexer text;
     private final FormatDetector.FormatOptions options;
@@ -90,13 +90,13 @@ final class UnnamedColumnDetector {
                 : -1;
     }
 
-    /** Returns a row without the empty cells after its second one, and without the TTL cell of an export. */
+    /** Returns a row without the empty cells after its second one, and without the expiry cells of an export. */
     private static List<String> trimRow(List<String> row) {
         int size = row.size();
         while (size > 2 && row.get(size - 1).isEmpty()) {
             size--;
         }
-        return row.subList(0, size == 4 && row.get(3).startsWith(RowWriter.TTL_CELL_PREFIX) ? 3 : size);
+        return row.subList(0, size >= 4 && row.get(3).startsWith(RowWriter.TTL_CELL_PREFIX) ? 3 : size);
     }
 
     private void rejectLikelyHeader(List<String> firstCells, int likelyHeader) throws IOException {

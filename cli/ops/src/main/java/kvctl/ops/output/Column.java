@@ -21,6 +21,9 @@ public record Column(String name, String heading, Kind kind, boolean isOptional)
      */
     public static final Column TTL = ofDurationMs("ttl_ms", "TTL");
 
+    /** The column for an absolute expiry time, as a Unix time. JSON includes the field only for keys that have one. */
+    public static final Column EXPIRES_AT = ofInteger("expires_at_ms");
+
     /** The type of a column's values, which determines how they are displayed. */
     public enum Kind {
         /** A string column. */

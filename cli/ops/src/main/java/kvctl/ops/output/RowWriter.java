@@ -2,7 +2,6 @@ package kvctl.ops.output;
 
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -19,8 +18,11 @@ import org.jspecify.annotations.Nullable;
  * up to {@value #TABLE_PAGE_ROWS} rows to compute its column widths.
  */
 public final class RowWriter implements AutoCloseable {
-    /** The prefix of the extra cell that holds a row's TTL, in CSV or TSV whose header has no TTL column. */
+    /** The prefix of the extra cell that holds a row's TTL, in an export in CSV or TSV without a header. */
     public static final String TTL_CELL_PREFIX = Column.TTL.name() + "=";
+
+    /** The prefix of the cell that follows the TTL's cell if the expiry time is absolute. */
+    public static final String EXPIRES_AT_CELL_PREFIX = Column.EXPIRES_AT.name() + "=";
 
     static final int TABLE_PAGE_ROWS = 500;
 
@@ -105,19 +107,9 @@ public final class RowWriter implements AutoCloseable {
         }
     }
 
-    /**
-     * Writes the row of a key in a result that has no TTL column, which must be CSV or TSV. If the key has a TTL, the row
-     * gets an extra cell, so that {@code import} can restore the TTL.
-     */
-    public void writeRowWithTtlCell(long ttlMs, Object... cells) {
-        if (ttlMs == 0) {
-            writeRow(cells);
-            return;
-        }
-        Object[] all = Arrays.copyOf(cells, cells.length + 1);
-        all[cells.length] = TTL_CELL_PREFIX + ttlMs;
-        writeHeaderOnce();
-        writeDelimitedRow(all, all.length, format == OutputFormat.CSV ? ',' : '\t');
+    /** Writes a row of CSV or TSV without a header, which may have more cells than there are columns. */
+    public void writeRowWithExtraCells(Object... cells) {
+        writeDelimitedRow(cells, cells.length, format == OutputFormat.CSV ? ',' : '\t');
     }
 
     private void writeHeaderOnce() {
@@ -157,7 +149,7 @@ public final class RowWriter implements AutoCloseable {
     private void writeJsonFields(Object[] cells) {
         for (int i = 0; i < columns.size(); i++) {
             String name = columns.get(i).name();
-            if (cells[i] != null || !name.equals(Column.TTL.name())) {
+            if (cells[i] != null || !name.equals(Column.TTL.name()) && !name.equals(Column.EXPIRES_AT.name())) {
                 writeJsonField(name, cells[i]);
             }
         }

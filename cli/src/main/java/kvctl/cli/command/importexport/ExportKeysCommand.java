@@ -3,7 +3,7 @@ package kvctl.cli.command.importexport;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.Arrays;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -12,6 +12,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.client.Reads;
 import kvctl.ops.ClusterConnection;
 import kvctl.ops.ResultFiles;
+import kvctl.ops.backup.ExistingFileGuard;
 import kvctl.ops.importexport.KeyExport;
 import kvctl.ops.importexport.RowSpool;
 import kvctl.ops.output.AtomicOutputStream;
@@ -19,6 +20,7 @@ import kvctl.ops.output.Column;
 import kvctl.ops.output.Console;
 import kvctl.ops.output.OutputFormat;
 import kvctl.ops.output.RowWriter;
+import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.SymbolicLinks;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
@@ -39,7 +41,8 @@ import picocli.CommandLine.Parameters;
                 + " format is TSV, unless -o or the file extension selects json, ndjson or csv. Each shard"
                 + " is read as it was at one moment, so no transaction is split; different shards may be read at"
                 + " different moments. The remaining"
-                + " TTL of a key is written as ttl_ms, in milliseconds.",
+                + " TTL of a key is written as ttl_ms, in milliseconds, and an absolute expiry time also as"
+                + " expires_at_ms.",
         footer = {
             "  Save all keys to a file:",
             "    kvctl export --out all.tsv",
@@ -58,6 +61,10 @@ public final class ExportKeysCommand implements Callable<Integer> {
     /** Matches the start of an export in CSV or TSV without a header, which is a key and a version. */
     private static final String FIRST_ROW_REGEX = "([^\t\n]++\t[0-9]++\t|((\"[^\"]*+\")++|[^,\n]++),[0-9]++,)";
 
+    /** Matches the whole of an export without keys, which is only a header or an empty array. */
+    private static final String EMPTY_EXPORT_REGEX =
+            "(key[\t,]version[\t,]value|\\{\"schema\":\"kvctl/scan/1\",\"rows\":\\[]})\\s*\\z";
+
     private final Shell shell;
 
     @Parameters(
@@ -70,7 +77,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
             names = "--out",
             paramLabel = "FILE",
             description =
-                    "Write to this file. An earlier export is replaced when the new one is complete; any other file is kept.")
+                    "Write to this file. An earlier export is replaced when the new one is complete, or renamed if the new one is empty; any other file is kept.")
     private @Nullable String out;
 
     @Option(names = "--read", paramLabel = "LEVEL", description = ReadOptions.LEVEL_DESCRIPTION)
@@ -94,7 +101,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
                     "'import' can't read tables.",
                     Text.of("choose -o tsv, csv, json or ndjson; ", Suggestion.of("scan"), " shows a table"));
         }
-        long keys = out == null ? exportKeys(temporaryDirectory(), false) : exportToFile(Path.of(out));
+        long keys = out == null ? exportKeys(temporaryDirectory()) : exportToFile(Path.of(out));
         if (out != null) {
             shell.output().printInfo(String.format("%,d %s written to %s.", keys, Words.pluralize(keys, "key"), out));
         }
@@ -136,10 +143,12 @@ public final class ExportKeysCommand implements Callable<Integer> {
                     console.redirectOutput(new Console.OutputDestination(new BufferedOutputStream(file), false));
             long keys;
             try {
-                keys = exportKeys(
-                        spoolDirectory, !isInPlace && shell.settings().output().header());
+                keys = exportKeys(spoolDirectory);
             } finally {
                 console.restoreOutput(previousTarget);
+            }
+            if (keys == 0 && !ResultFiles.isReplaceable(path, EMPTY_EXPORT_REGEX)) {
+                ExistingFileGuard.keep(shell, path, "has keys and this export has none");
             }
             file.commit();
             return keys;
@@ -162,19 +171,15 @@ public final class ExportKeysCommand implements Callable<Integer> {
         }
     }
 
-    /**
-     * Writes all matching keys and returns their number. Nothing is written before all shards have been read.
-     *
-     * @param allowsTtlColumn whether CSV and TSV get a TTL column if a key has a TTL, instead of extra cells
-     */
-    private long exportKeys(Path spoolDirectory, boolean allowsTtlColumn) {
+    /** Writes all matching keys and returns their number. Nothing is written before all shards have been read. */
+    private long exportKeys(Path spoolDirectory) {
         ClusterConnection connection = shell.keyValueConnection();
         try (RowSpool spool = new RowSpool(spoolDirectory)) {
             Reads reads = ReadOptions.resolveReadMode(shell, level, node);
             // A pipe may end on the same terminal, where the redrawn line would erase the other program's output.
             new KeyExport(shell, connection).read(Bytes.fromText(prefix), reads, spool, out != null);
             long keys = spool.rowCount();
-            writeRows(spool, shell.settings().outputFormat().isJson() || allowsTtlColumn && spool.hasTtls());
+            writeRows(spool);
             shell.missingKeys().printHintIfScanEmpty(keys, prefix);
             return keys;
         } catch (IOException e) {
@@ -187,19 +192,39 @@ public final class ExportKeysCommand implements Callable<Integer> {
         }
     }
 
-    /** Writes the rows. The output is closed only after the last one, so that a partial result does not look complete. */
-    private void writeRows(RowSpool spool, boolean hasTtlColumn) throws IOException {
-        Column[] columns = {
-            Column.ofKeyOrValue("key"), Column.ofInteger("version"), Column.ofKeyOrValue("value"), Column.TTL
-        };
-        RowWriter rows = shell.output().openRowWriter("scan", Arrays.copyOf(columns, hasTtlColumn ? 4 : 3));
+    /**
+     * Writes the rows, with the columns for expiry that some key needs. Without a header, cells name their own meaning
+     * instead. The output is closed only after the last row, so that a partial result does not look complete.
+     */
+    private void writeRows(RowSpool spool) throws IOException {
+        boolean namesColumns = shell.settings().outputFormat().isJson()
+                || shell.settings().output().header();
+        List<Column> columns = new ArrayList<>(
+                List.of(Column.ofKeyOrValue("key"), Column.ofInteger("version"), Column.ofKeyOrValue("value")));
+        if (spool.hasTtls()) {
+            columns.add(Column.TTL);
+        }
+        if (spool.hasAbsoluteExpiry()) {
+            columns.add(Column.EXPIRES_AT);
+        }
+        RowWriter rows = shell.output().openRowWriter("scan", columns.toArray(Column[]::new));
+        long nowMs = System.currentTimeMillis();
         spool.drainInKeyOrder(row -> {
             shell.cancellation().throwIfCancelled();
-            if (hasTtlColumn) {
-                rows.writeRow(row.key(), row.version(), row.value(), Column.nullIfZero(row.ttlMs()));
-            } else {
-                rows.writeRowWithTtlCell(row.ttlMs(), row.key(), row.version(), row.value());
+            long ttlMs = AbsoluteExpiry.toTtlMs(row.ttlMs(), nowMs);
+            Long expiresAtMs = AbsoluteExpiry.isAbsolute(row.ttlMs()) ? AbsoluteExpiry.decode(row.ttlMs()) : null;
+            if (namesColumns) {
+                rows.writeRow(row.key(), row.version(), row.value(), Column.nullIfZero(ttlMs), expiresAtMs);
+                return;
             }
+            List<Object> cells = new ArrayList<>(List.of(row.key(), row.version(), row.value()));
+            if (ttlMs != 0) {
+                cells.add(RowWriter.TTL_CELL_PREFIX + ttlMs);
+            }
+            if (expiresAtMs != null) {
+                cells.add(RowWriter.EXPIRES_AT_CELL_PREFIX + expiresAtMs);
+            }
+            rows.writeRowWithExtraCells(cells.toArray());
         });
         rows.close();
     }

@@ -42,13 +42,14 @@ import picocli.CommandLine.Parameters;
  */
 @Command(
         header = "Import keys and values from a file.",
-        description = "%nReads CSV, TSV and JSON as 'export' and spreadsheets write them, Markdown tables, .env and"
-                + " .properties files, and lines with a key, a space and a value. A table with more than two"
-                + " columns needs a header that names the columns key and value. A regular file is"
-                + " checked first: if any line is invalid, nothing is written. Standard input and pipes are imported"
-                + " as they are read, up to the first invalid line. It is safe to import a file again. A"
-                + " column or field ttl_ms sets a TTL: the key expires that many milliseconds after the import. Input"
-                + " that is incomplete, or whose meaning would be lost, is refused.",
+        description =
+                "%nReads CSV, TSV and JSON as 'export' and spreadsheets write them, Markdown tables, .env and"
+                        + " .properties files, and lines with a key, a space and a value. A table with more than two"
+                        + " columns needs a header that names the columns key and value. A regular file is"
+                        + " checked first: if any line is invalid, nothing is written. Standard input and pipes are imported"
+                        + " as they are read, up to the first invalid line. It is safe to import a file again. A"
+                        + " column or field ttl_ms sets a TTL: the key expires that many milliseconds after the import. With"
+                        + " expires_at_ms, it expires at that Unix time instead. Input that is incomplete, or whose meaning would be lost, is refused.",
         footer = {
             "  Import a table:",
             "    kvctl import users.csv",
@@ -241,7 +242,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
      * Such programs do not support TTLs.
      */
     private void checkTtlSupported(ImportEntry entry) {
-        if (entry.ttlMs() != 0 && !isTtlSupportChecked) {
+        if (entry.encodedExpiry() != 0 && !isTtlSupportChecked) {
             shell.requireBuiltInStore(ImportEntry.TTL_FIELD);
             isTtlSupportChecked = true;
         }

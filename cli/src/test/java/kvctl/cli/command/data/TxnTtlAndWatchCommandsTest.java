@@ -72,7 +72,8 @@ final class TxnTtlAndWatchCommandsTest extends FakeNodeTestBase {
     @Test
     void ttlHasAColumnInTablesAndJsonButNotInCsvOrTsv() {
         runAndGetOutput("-e 'put {t}a 1 --ttl 30s' -e 'put {t}b 2'");
-        assertThat(runAndGetOutput("scan")).isEqualTo("key\tversion\tvalue\n{t}a\t1\t1\tttl_ms=30000\n{t}b\t2\t2\n");
+        assertThat(runAndGetOutput("scan")).isEqualTo("key\tversion\tvalue\n{t}a\t1\t1\n{t}b\t2\t2\n");
+        assertThat(runAndGetOutput("scan -o csv")).isEqualTo("key,version,value\n{t}a,1,1\n{t}b,2,2\n");
         assertThat(runAndGetOutput("get {t}a -o csv")).startsWith("key,value,version,shard,group,index\n");
         assertThat(runAndGetOutput("scan -o json")).containsOnlyOnce("ttl_ms").contains("\"ttl_ms\":30000");
         assertThat(runAndGetOutput("get {t}b {t}a -o ndjson"))
@@ -211,6 +212,7 @@ final class TxnTtlAndWatchCommandsTest extends FakeNodeTestBase {
         assertThat(file).hasContent("key,version,value\n{t}a,1,1\n");
         runAndGetOutput("-e 'put {t}b 2 --ttl 1s' -e 'export --out " + file + "'");
         assertThat(file).hasContent("key,version,value,ttl_ms\n{t}a,1,1,\n{t}b,2,2,1000\n");
+        assertThat(file).hasContent(runAndGetOutput("export -o csv"));
         Files.writeString(file, "ttl_ms,key,value\n5,c,3\n-1,d,4\n");
         assertThat(runAndGetFirstErrorLine(2, "import " + file))
                 .contains(":3:1: ttl_ms is '-1', which is not a number of milliseconds.");

@@ -92,7 +92,7 @@ final class ExportConsistencyTest {
     }
 
     @Test
-    void absoluteExpiryTimeInSnapshotIsExportedAsTtl() {
+    void absoluteExpiryTimeInSnapshotIsExportedWithItsTtl() {
         byte[] key = Bytes.fromText("{bank}m");
         var row = new Response.Row(key, key, 1, AbsoluteExpiry.encode(Limits.MAX_TTL_MS));
         AdminClient admin = kvctl.client().admin();
@@ -104,8 +104,9 @@ final class ExportConsistencyTest {
 
         String export = kvctl.run("export {bank}m").assertSuccess().out();
 
-        String ttl = export.split("ttl_ms=", -1)[1].lines().findFirst().orElseThrow();
-        assertThat(Long.parseLong(ttl)).isBetween(1L, Limits.MAX_TTL_MS);
+        String[] cells = export.lines().toList().get(1).split("\t", -1);
+        assertThat(Long.parseLong(cells[3])).isBetween(1L, Limits.MAX_TTL_MS);
+        assertThat(Long.parseLong(cells[4])).isEqualTo(Limits.MAX_TTL_MS);
     }
 
     private void assertExportIsConsistent(String arguments, int keys) {

@@ -37,4 +37,27 @@ final class ExportFileTest extends FakeNodeTestBase {
             assertThat(dir.toFile().list()).containsExactly("keys");
         }
     }
+
+    @ParameterizedTest
+    @EnumSource(
+            mode = EnumSource.Mode.EXCLUDE,
+            names = {"AUTO", "TABLE", "RAW"})
+    void emptyExportKeepsEarlierExportWithKeys(OutputFormat format) throws IOException {
+        for (String header : List.of("", " --no-header")) {
+            Path folder = Files.createTempDirectory(dir, "exports");
+            Path file = folder.resolve("keys");
+            String export = "export -o " + format.optionValue() + " --out '" + file + "'" + header;
+            assertThat(kv.run("-e", "put river Ganga", "-e", export, "-e", "delete river"))
+                    .isZero();
+            String good = Files.readString(file);
+
+            assertThat(kv.run("-e", export, "-e", export)).as(kv.err()).isZero();
+
+            assertThat(kv.err()).containsOnlyOnce("was renamed to");
+            assertThat(file).content().doesNotContain("Ganga");
+            assertThat(folder.toFile().listFiles(each -> !each.getName().equals("keys")))
+                    .singleElement()
+                    .satisfies(kept -> assertThat(kept).hasContent(good));
+        }
+    }
 }
