@@ -2,11 +2,9 @@ package kvctl.e2e.security;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
@@ -17,12 +15,12 @@ import kvctl.protocol.Limits;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests {@code export} with the read token, which cannot open the snapshot of a shard. */
+/** Tests {@code export} with the read token, which must open a snapshot of a shard that changes. */
 final class ExportTokenIT {
     private static final int KEYS = Limits.MAX_PAGE_ROWS + 1;
 
     @Test
-    void readTokenExportsLargeShardOnlyWhileItIsUnchanged(@TempDir Path temp) throws Exception {
+    void readTokenExportsLargeShardWhileItChanges(@TempDir Path temp) throws Exception {
         KvctlRunner owner = new KvctlRunner(temp.resolve("owner"));
         ClusterDir.writeAtomically(
                 temp.resolve("tokens/admin.token"), "admin".repeat(8).getBytes(UTF_8));
@@ -48,12 +46,9 @@ final class ExportTokenIT {
                     writer.incr("{a}0", 1);
                 }
             });
-            KvctlRunner.CommandResult refused =
-                    await().atMost(Duration.ofMinutes(2)).until(() -> reader.run(export), result -> result.code() != 0);
-            assertThat(refused.assertExitCode(9).err()).contains("changed during the export", "admin token");
-            assertThat(refused.out()).isEmpty();
-            assertThat(owner.run("export", "--no-header").assertSuccess().out().lines())
-                    .hasSize(KEYS);
+            for (int i = 0; i < 10; i++) {
+                assertThat(reader.run(export).assertSuccess().out().lines()).hasSize(KEYS);
+            }
             isFinished.set(true);
             writes.join();
         } finally {

@@ -26,7 +26,7 @@ final class ReadTokenIT {
             drop n1 1%; clog n1; duplicate n1 1%; reorder n1 1%; disk n1 full; clock n1 +1s
             campaign g1 n3; snapshot g1; heal; mend; check run --for 2s; check start; nemesis start --faults cut
             nemesis run --faults cut --for 2s
-            bench --ops 100; slow 2; demo stale; cluster verify; backup DIR/b; restore DIR/backup --missing
+            bench --ops 100; slow 2; demo stale; backup DIR/b; restore DIR/backup --missing
             replica add g2 n3; replica remove g1 n3 --yes; replica move g2 n2 n3; transfer g2 n2; join g3; leave g2
             move 0 g2; migrate pause; migrate resume; migrate slow 1s; migrate throttle 1MiB/s; node remove n3 --yes
             lesson commit --auto; migrate cancel

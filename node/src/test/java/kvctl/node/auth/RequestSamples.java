@@ -25,6 +25,8 @@ public final class RequestSamples {
             new Request.GetTrace(1),
             new Request.Scan(0, EMPTY, EMPTY, 10),
             new Request.MergedScan(List.of(0, 1), EMPTY, EMPTY, 10),
+            new Request.ReadSnapshot(0, 0, EMPTY),
+            new Request.ReadAs(new Request.ReadSnapshot(0, 0, EMPTY), Freshness.STALE),
             new Request.Watch(0, KeyEvent.Scope.PREFIX, KEY, Request.Watch.NOW, 0),
             new Request.PollStream(1, 1, Request.PollStream.NO_TOKEN, List.of(), List.of(), List.of(), 0),
             new Request.InterruptPoll(1, 1, 1),
@@ -54,8 +56,6 @@ public final class RequestSamples {
             new Request.Reconfigure(1, 1, 0, true, CHANGE));
 
     public static final List<Request> ADMIN = List.of(
-            new Request.ReadSnapshot(0, 0, EMPTY),
-            new Request.ReadAs(new Request.ReadSnapshot(0, 0, EMPTY), Freshness.STALE),
             new Request.ReadSessions(0, 0, SavedSessions.Id.ZERO),
             new Request.RestoreSessions(0, new SavedSessions(SavedSessions.Id.ZERO, List.of())),
             new Request.NoteBackup(),
