@@ -76,7 +76,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
             paramLabel = "TYPE",
             completionCandidates = FormatCompletions.class,
             description =
-                    "lines, env, properties, or csv, tsv or json exactly as 'scan -o' writes them. Needed only if the "
+                    "lines, env, properties, or csv, tsv or json exactly as 'export' writes them. Needed only if the "
                             + "file is ambiguous.")
     private String format;
 

@@ -42,10 +42,10 @@ final class DroppedMeaningTest extends ImportTestBase {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"tsv", "csv", "json", "ndjson"})
-    void outputOfScanKeepsTtls(String format) throws IOException {
+    @ValueSource(strings = {"export -o tsv", "export -o csv", "scan -o json", "scan -o ndjson"})
+    void outputOfExportAndJsonOfScanKeepTtls(String command) throws IOException {
         kv.run("-e", "put a 1 --ttl 2h", "-e", "put b 2");
-        kv.run("scan", "-o", format);
+        kv.run("-e", command);
         kv.setInput(kv.out());
 
         assertThat(kv.run("import", "-")).as(kv.err()).isZero();
