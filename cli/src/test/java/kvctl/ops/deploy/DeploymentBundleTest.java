@@ -209,6 +209,15 @@ class DeploymentBundleTest {
         assertThat(pod.at("/containers/0/imagePullPolicy").asString()).isEqualTo("IfNotPresent");
     }
 
+    /** In systemd 247, ExecStartPre fails in a unit that has both credentials and a mount namespace. */
+    @Test
+    void unitAndManualNameASystemdThatCanRunExecStartPre() throws Exception {
+        String requirement = "The unit needs systemd 248 or later.";
+        assertThat(SystemdExporter.render(exampleTopology()).files().get(SystemdExporter.UNIT_FILE))
+                .contains(requirement);
+        assertThat(Path.of("docs/deployment.md")).content().contains(requirement);
+    }
+
     @Test
     void unitFilePassesSystemdAnalyze() throws Exception {
         String unit = SystemdExporter.render(exampleTopology()).files().get(SystemdExporter.UNIT_FILE);

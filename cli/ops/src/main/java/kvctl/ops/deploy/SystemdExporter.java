@@ -22,7 +22,7 @@ public final class SystemdExporter {
 
     /**
      * The text of the unit file. It omits MemoryDenyWriteExecute, because the JVM's JIT compiler generates code at run
-     * time.
+     * time. Before systemd 248, ExecStartPre fails in a unit that has both credentials and a mount namespace.
      */
     private static final String UNIT_TEMPLATE = """
             # A node of cluster '%1$s', written by 'kvctl topology export --format systemd'. On each machine with a node, put
@@ -37,7 +37,7 @@ public final class SystemdExporter {
             #
             #   systemctl reload kvctl@%2$s
             #
-            # The unit needs systemd 247 or later. After you change it, run 'systemctl daemon-reload'.
+            # The unit needs systemd 248 or later. After you change it, run 'systemctl daemon-reload'.
             #
             # The data is in %3$s, and /var/lib/kvctl contains only links to it. To use a data disk,
             # add it to /etc/fstab with the mount point %3$s, and run this before the first start:
