@@ -22,6 +22,7 @@ import java.util.stream.Stream;
 import kvctl.client.KvClient;
 import kvctl.node.auth.LocalUserGuard;
 import kvctl.node.http.RouteSamples;
+import kvctl.node.memory.OpenFileBudget;
 import kvctl.node.topology.NodeFiles;
 import kvctl.platform.SocketOwners;
 import kvctl.platform.SocketOwners.Owner;
@@ -180,7 +181,7 @@ final class OtherUserTest {
             Socket early = connectAndAwaitAccept(owners);
             connectAndAwaitAccept(owners).close(); // The node has now looked up the first connection.
             writeAndAwaitUnknownOwner(owners, early, "SET early 1\r\n");
-            for (int i = 0; i < 100; i++) {
+            for (int i = 0; i < OpenFileBudget.MAX_UNAUTHENTICATED + 32; i++) {
                 connect().close();
             }
             writeAndAwaitUnknownOwner(owners, connect(), lateWrite);

@@ -292,7 +292,9 @@ public final class Server {
         if (localUserGuard == null) {
             return new ServerBootstrap().group(eventLoops);
         }
-        acceptor = new AcceptorThread(nodeName(), files.maxReserved(), localUserGuard::identify);
+        int spareFiles = files.maxConnections() - limiter.maxConnections();
+        int maxWaiting = Math.clamp(spareFiles, files.maxReserved(), OpenFileBudget.MAX_UNAUTHENTICATED);
+        acceptor = new AcceptorThread(nodeName(), maxWaiting, localUserGuard::identify);
         return acceptor.createBootstrap(eventLoops);
     }
 
