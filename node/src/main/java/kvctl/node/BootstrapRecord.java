@@ -96,14 +96,15 @@ public final class BootstrapRecord {
     }
 
     /**
-     * Writes both copies of the bootstrap record durably, unless they are up to date. Must be called after the storage
-     * is opened, because later starts expect the data to exist.
+     * Writes both copies of the bootstrap record durably, unless they are up to date, and ends the first start. Must be
+     * called after the storage is opened, because later starts expect the data to exist.
      */
     void persist() throws IOException {
         if (!readOrEmpty(file).equals(expectedText) || !readOrEmpty(copyFile).equals(expectedText)) {
             writeDurably(copyFile);
             writeDurably(file);
         }
+        PlatformFiles.delete(NodeFiles.firstStartMarker(dataDirectory));
     }
 
     private void writeDurably(Path path) throws IOException {

@@ -48,6 +48,13 @@ final class BootstrapRecordTest {
                 .doesNotThrowAnyException();
     }
 
+    @Test
+    void firstStartEndsOnceTheNodeHasData() throws IOException {
+        Path marker = Files.createFile(NodeFiles.firstStartMarker(data));
+        new BootstrapRecord(data, TOPOLOGY).persist();
+        assertThat(marker).doesNotExist();
+    }
+
     /** In a container, /data is a volume, so a file next to it would be lost or could not be written. */
     @Test
     void nothingIsWrittenToFileSystemRoot() {

@@ -1,5 +1,6 @@
 package kvctl.cluster.local;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -44,8 +45,32 @@ final class LostDisksTest {
 
     @Test
     void failedFirstStartCanBeRepeated() throws IOException {
+        LostDisks.recordStart(dir, "n1");
         Files.createDirectories(dir.logDir("n1"));
         assertThatCode(start("n1", "n2")).doesNotThrowAnyException();
+        assertThat(LostDisks.hasLostData(dir, "n1")).isFalse();
+
+        // The failed start of one node does not hide that the other one had data.
+        Files.createDirectories(dir.logDir("n2"));
+        assertThatThrownBy(start("n1", "n2")).hasMessageContaining("would start empty");
+    }
+
+    @Test
+    void noSubsetOfTheOtherFilesOfANodeAllowsAnEmptyStart(@TempDir Path homes) throws IOException {
+        List<String> files =
+                List.of("log/node.log", "origin", "origin.copy", "origin.disk", "data/lock", "../../run/n1.properties");
+        for (int subset = 0; subset < 1 << files.size(); subset++) {
+            dir = ClusterDir.of(homes.resolve("home" + subset), "lab");
+            Files.createDirectories(dir.nodeDir("n1"));
+            for (int i = 0; i < files.size(); i++) {
+                if ((subset >> i & 1) == 1) {
+                    Path file = dir.nodeDir("n1").resolve(files.get(i)).normalize();
+                    Files.createDirectories(file.getParent());
+                    Files.createFile(file);
+                }
+            }
+            assertThatThrownBy(start("n1", "n2"), "subset %d", subset).hasMessageContaining("would start empty");
+        }
     }
 
     @Test

@@ -1,6 +1,8 @@
 package kvctl.cluster.local;
 
+import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.NodeFiles;
@@ -16,15 +18,27 @@ import org.jspecify.annotations.Nullable;
 public final class LostDisks {
     private LostDisks() {}
 
-    /** Returns whether a node has run before, and its data directory or its whole directory is gone or empty. */
+    /** Returns whether a node has had data that is now missing, whichever of its other files remain. */
     public static boolean hasLostData(ClusterDir dir, String node) {
-        return NodeFiles.hasLostData(dir.dataDir(node))
-                || (hasNoFiles(dir, node) && Files.exists(dir.runFile(node)) && !ProgramHostDir.existsIn(dir));
+        Path data = dir.dataDir(node);
+        boolean wasStarted = Files.exists(dir.runFile(node)) || Files.exists(dir.logDir(node));
+        return NodeFiles.hasLostData(data)
+                || (NodeFiles.isDataMissing(data)
+                        && wasStarted
+                        && !isInFirstStart(dir, node)
+                        && !ProgramHostDir.existsIn(dir));
     }
 
-    /** Returns whether a node has neither data nor the log directory, which is created before its first process. */
-    private static boolean hasNoFiles(ClusterDir dir, String node) {
-        return NodeFiles.isDataMissing(dir.dataDir(node)) && Files.notExists(dir.logDir(node));
+    /** Marks a node that is about to start without data, so that a failure of that start is not taken for a loss. */
+    public static void recordStart(ClusterDir dir, String node) throws IOException {
+        Path data = dir.dataDir(node);
+        if (NodeFiles.isDataMissing(data) && !NodeFiles.hasLostData(data)) {
+            ClusterDir.writeAtomically(NodeFiles.firstStartMarker(data), new byte[0]);
+        }
+    }
+
+    private static boolean isInFirstStart(ClusterDir dir, String node) {
+        return Files.exists(NodeFiles.firstStartMarker(dir.dataDir(node)));
     }
 
     /**
@@ -43,10 +57,14 @@ public final class LostDisks {
                 .toList();
         List<String> names = starting.stream().map(Topology.Node::name).toList();
         for (String node : initial) {
-            boolean isLost = NodeFiles.hasLostData(dir.dataDir(node)) || hasNoFiles(dir, node);
-            if (!isLost || (!names.contains(node) && dir.state(node).alive())) {
+            boolean hasData = !NodeFiles.isDataMissing(dir.dataDir(node));
+            if (hasData || (!names.contains(node) && dir.state(node).alive())) {
                 return;
             }
+        }
+        if (initial.stream().anyMatch(node -> isInFirstStart(dir, node))
+                && initial.stream().noneMatch(node -> hasLostData(dir, node))) {
+            return;
         }
         // An added node joins the cluster that exists, as does any node once an initial one has been removed.
         boolean canBootstrap = topology.nodes().stream().noneMatch(node -> node.removed() && !node.added());

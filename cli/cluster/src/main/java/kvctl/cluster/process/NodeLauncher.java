@@ -11,6 +11,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.LostDisks;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
@@ -184,6 +185,9 @@ public final class NodeLauncher {
     /** Starts a node and records its process in the node's run file. */
     public StartedProcess start(Topology topology, Topology.Node node) throws IOException {
         StoredTopology.forgetRunning(dir, node.name());
+        if (topology.program() == null) {
+            LostDisks.recordStart(dir, node.name());
+        }
         Path out = jvmOutputFile(dir, node.name());
         ClusterDir.createDirectories(out.getParent());
         ClusterDir.createDirectories(dir.dataDir(node.name()));

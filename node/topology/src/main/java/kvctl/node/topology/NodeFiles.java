@@ -36,6 +36,14 @@ public final class NodeFiles {
         return Files.notExists(dataDirectory.resolve(HardStateSlots.FILE_NAME));
     }
 
+    /**
+     * Returns the marker that a launcher creates for a node without data, and that the node deletes once it has some.
+     * It tells a failed first start from a loss of data, which can leave any subset of the node's other files.
+     */
+    public static Path firstStartMarker(Path dataDirectory) {
+        return resolveMetadataFile(dataDirectory, "first-start");
+    }
+
     /** Returns true if a node has run with this data directory before, but its data is now missing. */
     public static boolean hasLostData(Path dataDirectory) {
         return Files.exists(resolveMetadataFile(dataDirectory, "origin")) && isDataMissing(dataDirectory);
