@@ -136,7 +136,7 @@ final class SecurityIT {
                 .contains("ca\t", "n3\t", "client\t", "admin.token\t", "data.token\t", "read.token\t");
         assertThat(generated.err()).contains("tls: certs", "tokens: certs", topology + " --apply");
         Files.writeString(topology, "tls: certs\ntokens: certs\n", StandardOpenOption.APPEND);
-        assertThat(kvctl.run("-q", "restart", "n3").assertSuccess().err())
+        assertThat(kvctl.run("-q", "restart", "n3").assertExitCode(8).err())
                 .contains("not in effect: tls, tokens.", topology + " --apply");
         runDocumented("cluster up -f cities.yaml --apply");
     }

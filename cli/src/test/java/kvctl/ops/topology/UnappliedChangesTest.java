@@ -1,12 +1,14 @@
 package kvctl.ops.topology;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import kvctl.cli.TestConsole;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
@@ -87,6 +89,51 @@ final class UnappliedChangesTest {
                 .contains(
                         "are not in effect: " + name + ".",
                         "kvctl cluster up -f " + file + " --apply applies them " + restart);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            ''                      | tls: certs               | tls
+            ''                      | tokens: certs            | tokens
+            tokens: leaked          | tokens: certs            | tokens
+            allow_other_users: true | allow_other_users: false | allow_other_users
+            """)
+    void noNodeStartsWithLessProtectionThanTheFileAsksFor(String before, String after, String name) throws Exception {
+        store(original + before + "\n");
+        Files.writeString(file, original + after + "\nread: stale\n");
+        List<String> commands = List.of("start all", "restart n1", "cluster restart --at-once", "cluster up -d");
+        for (String command : commands) {
+            assertThat(kv.run(command.split(" "))).as(command).isEqualTo(8);
+            assertThat(kv.err()).contains("not in effect: " + name + ". No node", file + " --apply");
+        }
+        assertThat(node.isAlive()).isTrue();
+        node.destroyForcibly().waitFor();
+        for (String command : commands) {
+            assertThat(kv.run(command.split(" "))).as(command).isEqualTo(8);
+            assertThat(kv.err()).contains("not in effect: " + name + ".", file + " starts the cluster with them\n");
+        }
+        Files.writeString(file, original + after + "\ngroups: 3\n");
+        assertThat(kv.run("start", "n1")).isEqualTo(8);
+        assertThat(kv.err()).contains("once the file has the cluster's nodes, groups and shards again");
+    }
+
+    @Test
+    void nodesMayStartIfTheFileAsksForNoMoreProtectionThanTheyGet() throws IOException {
+        String secured = original + "tls: certs\ntokens: certs\n";
+        // The rolling restart that applies a file finds the settings stored, although a node still has the old ones.
+        store(secured + "allow_other_users: true\n");
+        StoredTopology.writeRunning(dir, "n1", StoredTopology.read(dir));
+        store(secured);
+        for (String yaml : List.of(
+                secured + "read: stale\n",
+                original + "allow_other_users: true\n",
+                original + "tsl: new\n",
+                original.replace("lab", "other") + "tls: new\n")) {
+            Files.writeString(file, yaml);
+            assertThatCode(() -> UnappliedChanges.requireProtection(dir))
+                    .as(yaml)
+                    .doesNotThrowAnyException();
+        }
     }
 
     @Test

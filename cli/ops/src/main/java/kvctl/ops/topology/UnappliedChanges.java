@@ -1,5 +1,6 @@
 package kvctl.ops.topology;
 
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.cluster.local.ClusterDir;
@@ -7,6 +8,8 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.node.topology.TopologyFile;
+import kvctl.ops.TopologyFiles;
+import kvctl.ops.launch.ClusterStartPlan;
 import kvctl.ops.output.ResultOutput;
 import kvctl.text.ExitCode;
 import kvctl.text.Suggestion;
@@ -42,16 +45,82 @@ public record UnappliedChanges(String message, Text hint) {
                     source.file() + " has errors, so its settings may not be in effect.",
                     Text.of(Suggestion.of("cluster up -f", source.file(), "--dry-run"), " shows them"));
         }
-        // A file that now has another cluster name describes another cluster.
-        return desired.cluster().equals(source.declaredName())
-                        || desired.cluster().equals(dir.name())
+        return describes(desired, source, dir)
                 ? compare(new TopologyDiff(dir, source.file(), desired), includeMembers)
                 : null;
     }
 
+    /** Returns false for a file that now has another cluster name. */
+    private static boolean describes(Topology desired, StoredTopology.Source source, ClusterDir dir) {
+        return desired.cluster().equals(source.declaredName())
+                || desired.cluster().equals(dir.name());
+    }
+
     /**
-     * Prints a warning if the cluster differs from its file. Quiet mode does not hide it, because the cluster may be
-     * less protected than the user believes.
+     * Refuses to start nodes with the stored settings if the cluster's file asks for protection that they lack. The
+     * nodes would admit clients that the user believes to be locked out.
+     */
+    public static void requireProtection(ClusterDir dir) {
+        StoredTopology.Source source = StoredTopology.readSource(dir);
+        if (source == null) {
+            return;
+        }
+        Topology desired;
+        List<String> missing;
+        try {
+            desired = StoredTopology.readUserFile(dir, TopologyFile.read(source.file()));
+            missing = listMissingProtection(StoredTopology.read(dir).service(), desired.service());
+        } catch (TopologyException e) {
+            return; // What an invalid file asks for is unknown, so it gets a warning after the start.
+        }
+        if (missing.isEmpty() || !describes(desired, source, dir)) {
+            return;
+        }
+        UnappliedChanges changes = find(dir, false);
+        Text hint = changes != null ? changes.hint() : hintToStart(dir, source.file(), desired);
+        throw new UserException(
+                ExitCode.CONFIG,
+                describe(source.file(), missing) + " No node was started or stopped.",
+                hint.append("\nto keep the previous settings instead, undo the change in the file"));
+    }
+
+    private static Text hintToStart(ClusterDir dir, Path file, Topology desired) {
+        Text hint = Text.of(suggestUp(dir, file, desired), " starts the cluster with them");
+        boolean keepsLayout = ClusterStartPlan.hasSameDataLayout(desired, StoredTopology.read(dir))
+                || ClusterStartPlan.isAlreadyApplied(dir, desired);
+        return keepsLayout ? hint : hint.append(", once the file has the cluster's nodes, groups and shards again");
+    }
+
+    private static List<String> listMissingProtection(Topology.Service stored, Topology.Service desired) {
+        List<String> names = new ArrayList<>();
+        if (stored.allowsOtherUsers() && !desired.allowsOtherUsers()) {
+            names.add("allow_other_users");
+        }
+        if (isNewDirectory(stored.tls(), desired.tls())) {
+            names.add("tls");
+        }
+        if (isNewDirectory(stored.tokens(), desired.tokens())) {
+            names.add("tokens");
+        }
+        return names;
+    }
+
+    private static boolean isNewDirectory(String stored, String desired) {
+        return !desired.isEmpty() && !TopologyFiles.realPath(desired).equals(TopologyFiles.realPath(stored));
+    }
+
+    private static String describe(Path file, List<String> names) {
+        return "These settings in " + file + " are not in effect: " + String.join(", ", names) + ".";
+    }
+
+    private static Suggestion suggestUp(ClusterDir dir, Path file, Topology desired) {
+        Suggestion up = Suggestion.of("cluster up -f", file);
+        return desired.cluster().equals(dir.name()) ? up : up.with("--name", dir.name());
+    }
+
+    /**
+     * Prints a warning if the cluster differs from its file. Quiet mode does not hide it, because the user believes
+     * that the file is in effect.
      *
      * @param includeMembers whether to report different nodes and groups as well as different settings
      */
@@ -76,11 +145,8 @@ public record UnappliedChanges(String message, Text hint) {
         if (names.isEmpty()) {
             return null;
         }
-        String message = "These settings in " + diff.file() + " are not in effect: " + String.join(", ", names) + ".";
-        Suggestion up = Suggestion.of("cluster up -f", diff.file());
-        if (!diff.desired().cluster().equals(diff.dir().name())) {
-            up = up.with("--name", diff.dir().name());
-        }
+        String message = describe(diff.file(), names);
+        Suggestion up = suggestUp(diff.dir(), diff.file(), diff.desired());
         Text downAndUp = Text.of(Suggestion.of("cluster down", diff.dir().name()), ", then ", up);
         if (!fixed.isEmpty()) {
             return new UnappliedChanges(

@@ -212,6 +212,8 @@ public final class ClusterUpCommand implements Callable<Integer> {
         }
         if (file != null && plan.existing() && plan.dir().running()) {
             checkSettingsAreInEffect(plan.dir());
+        } else if (file == null && plan.existing()) {
+            UnappliedChanges.requireProtection(plan.dir());
         }
         plan.topology().warnings().forEach(shell.output()::printInfo);
         try (PortReservation ports = new PortReservation()) {

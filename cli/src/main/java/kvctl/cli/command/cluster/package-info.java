@@ -14,8 +14,9 @@
  *     detached, all nodes are running and the topology is unchanged. Otherwise the exit code is 8. If two such commands
  *     run concurrently, the second waits for the first and then checks the cluster.
  * <li>A cluster's data fixes its members and shards. Ports and other settings may change between starts. Without a
- *     topology file, the stored values apply to everything that no option changes. A restart never reads the user's
- *     file, but reports what is not in effect ({@link kvctl.ops.topology.UnappliedChanges}).
+ *     topology file, the stored values apply to everything that no option changes. A restart never applies the user's
+ *     file. It reports what is not in effect, and is refused if that is a protection
+ *     ({@link kvctl.ops.topology.UnappliedChanges}).
  * <li>{@code cluster up} without arguments starts the current cluster again
  *     ({@link kvctl.cluster.local.ClusterDir#current}) and creates a cluster only if none exists, so that data does not
  *     appear to be lost after a reboot.

@@ -76,15 +76,17 @@ public final class NodeProcessCommand implements Callable<Integer> {
 
     static int run(Shell shell, ChangeProcesses.Request request) {
         NodeProcesses processes = shell.processes();
+        boolean isRestart = request.action() == ProcessAction.RESTART;
+        boolean startsNodes = isRestart || request.action() == ProcessAction.START;
+        if (startsNodes && processes instanceof LocalNodeProcesses local) {
+            UnappliedChanges.requireProtection(local.dir());
+        }
         ChangeProcesses.Result result = new ChangeProcesses(shell, processes).run(request);
         new ProcessReport(shell, shell.output()).print(result);
         if (result.isRepair() && request.waitMs() > 0 && shell.output().isTableOutput()) {
             new FaultReporter(shell).printRemainingProblems();
         }
-        boolean isRestart = request.action() == ProcessAction.RESTART;
-        boolean hasStarted = (isRestart || request.action() == ProcessAction.START)
-                && !result.nodes().isEmpty();
-        if (hasStarted && processes instanceof LocalNodeProcesses local) {
+        if (startsNodes && !result.nodes().isEmpty() && processes instanceof LocalNodeProcesses local) {
             UnappliedChanges.warnIfAny(
                     shell.output(),
                     local.dir(),
