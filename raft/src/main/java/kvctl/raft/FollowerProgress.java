@@ -22,6 +22,9 @@ final class FollowerProgress {
     /** A follower keeps up if it receives its backlog within this many election timeouts. */
     private static final int MAX_CATCH_UP_TIMEOUTS = 3;
 
+    /** A follower is unsteady for this many election timeouts after an interruption that follows another within them. */
+    private static final int UNSTEADY_TIMEOUTS = 20;
+
     private record InflightAppend(long lastIndex, long bytes) {}
 
     final int nodeId;
@@ -97,6 +100,9 @@ final class FollowerProgress {
 
     private long backlogStartMs;
 
+    private long interruptedMs = Long.MIN_VALUE / 2;
+    private long unsteadyUntilMs = Long.MIN_VALUE;
+
     FollowerProgress(int nodeId, long nextIndex, long nowMs) {
         this.nodeId = nodeId;
         this.nextIndex = nextIndex;
@@ -153,6 +159,27 @@ final class FollowerProgress {
      */
     long confirmedBytes() {
         return confirmedBytes;
+    }
+
+    /**
+     * Records that the follower was silent, or has lost entries after it had caught up. A restart causes both at about
+     * the same time, so they then count as one interruption.
+     */
+    void onInterrupted(long nowMs, RaftConfig config) {
+        long sinceMs = nowMs - interruptedMs;
+        long unsteadyMs = UNSTEADY_TIMEOUTS * (long) config.electionTimeoutMaxMs();
+        if (sinceMs >= config.electionTimeoutMinMs()) {
+            interruptedMs = nowMs;
+            unsteadyUntilMs = sinceMs < unsteadyMs ? nowMs + unsteadyMs : unsteadyUntilMs;
+        }
+    }
+
+    /**
+     * Returns false if the follower is interrupted repeatedly, as by a lossy or flapping link. It would then fall behind
+     * again after any copy, so slowing the writers gains nothing (HAZARDS A18).
+     */
+    boolean isSteady(long nowMs) {
+        return nowMs >= unsteadyUntilMs;
     }
 
     /** Records a piece of a copy. Pipelined entries are counted by {@link #onEntriesSent} instead. */

@@ -425,7 +425,8 @@ final class LeaderState {
 
     void reportCopyProgress(FollowerProgress progress, long pieceBytes, Outbox outbox) {
         progress.onPieceSent(pieceBytes);
-        outbox.onCopyProgress(groupId, progress.nodeId, progress.confirmedBytes(), appendedBytes);
+        boolean isSteady = progress.isSteady(progress.lastContactMs);
+        outbox.onCopyProgress(groupId, progress.nodeId, progress.confirmedBytes(), appendedBytes, isSteady);
     }
 
     /**
@@ -505,6 +506,9 @@ final class LeaderState {
     }
 
     void recordFollowerReply(FollowerProgress progress, long replyRound, boolean countsInQuorum, long nowMs) {
+        if (progress.ackedRound > 0 && nowMs - progress.lastContactMs >= config.electionTimeoutMinMs()) {
+            progress.onInterrupted(nowMs, config);
+        }
         progress.lastContactMs = nowMs;
         // Only a reply to a newer heartbeat round makes the follower count toward quorums again, because a delayed
         // reply may come from a replica that the follower's node has since lost (HAZARDS D11).
@@ -534,6 +538,9 @@ final class LeaderState {
             progress.enterProbeMode(reply.matchIndex() + 1);
         } else if (progress.mode != FollowerProgress.ReplicationMode.SNAPSHOT
                 && reply.conflictIndex() < progress.nextIndex) {
+            if (!progress.isCatchingUp() && progress.mode == FollowerProgress.ReplicationMode.REPLICATE) {
+                progress.onInterrupted(progress.lastContactMs, config);
+            }
             long last = log.lastIndexWithTermAtMost(reply.conflictIndex(), reply.conflictTerm());
             boolean inLog = reply.conflictIndex() >= log.logStart().index() && log.termAt(last) <= reply.conflictTerm();
             // If the logs can match only before the start of the leader's log, the follower is sent a snapshot.

@@ -53,8 +53,9 @@ public interface Outbox {
      *
      * @param confirmedBytes the size of all entries and snapshot chunks that the follower has confirmed in this term
      * @param appendedBytes the size of all entries that the leader has appended in its term
+     * @param isSteady false if the follower has been silent or has lost entries repeatedly, and would fall behind again
      */
-    default void onCopyProgress(int groupId, int to, long confirmedBytes, long appendedBytes) {}
+    default void onCopyProgress(int groupId, int to, long confirmedBytes, long appendedBytes, boolean isSteady) {}
 
     /**
      * Returns the size of the next message with new entries for a follower that has caught up, or 0 if the link is full.

@@ -521,7 +521,7 @@ final class RaftHarness implements Outbox, RaftStore {
     }
 
     @Override
-    public void onCopyProgress(int groupId, int to, long confirmedBytes, long appendedBytes) {
+    public void onCopyProgress(int groupId, int to, long confirmedBytes, long appendedBytes, boolean isSteady) {
         reportedCopyBytes = confirmedBytes;
     }
 

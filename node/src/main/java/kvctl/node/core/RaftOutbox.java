@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.function.IntPredicate;
 import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.flow.CopyPacer;
+import kvctl.node.flow.JobProgressMonitor;
 import kvctl.node.flow.JobProgressMonitor.Progress;
 import kvctl.node.flow.JobProgressMonitor.Writers;
 import kvctl.node.flow.ReplicationWindow;
@@ -99,16 +100,20 @@ final class RaftOutbox implements Outbox {
         }
     }
 
-    /** Writers are not slowed for a follower whose own disk or link is the obstacle. */
+    /**
+     * Writers are not slowed for a follower whose own disk or link is the obstacle. One that would fall behind again
+     * does not get a larger share of the event loop either.
+     */
     @Override
-    public void onCopyProgress(int groupId, int to, long confirmedBytes, long appendedBytes) {
-        boolean isHealthy = isWorthWaitingFor(to) && !pacer.isOnlyNarrowLink(to);
-        pacer.budget()
-                .progress()
-                .report(
-                        List.of(groupId, to),
-                        new Progress(0, confirmedBytes, appendedBytes),
-                        isHealthy ? Writers.ofGroup(groupId) : null);
+    public void onCopyProgress(int groupId, int to, long confirmedBytes, long appendedBytes, boolean isSteady) {
+        JobProgressMonitor jobs = pacer.budget().progress();
+        List<Integer> copy = List.of(groupId, to);
+        if (isSteady) {
+            boolean isHealthy = isWorthWaitingFor(to) && !pacer.isOnlyNarrowLink(to);
+            jobs.report(copy, new Progress(0, confirmedBytes, appendedBytes), isHealthy ? Writers.ofGroup(groupId) : null);
+        } else {
+            jobs.forget(copy);
+        }
     }
 
     @Override

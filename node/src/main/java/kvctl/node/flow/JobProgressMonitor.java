@@ -149,12 +149,20 @@ public final class JobProgressMonitor {
         } else {
             return;
         }
+        if (job.writers == null && writers != null) {
+            job.startWindow(nowMs); // A limit is based on the writers' rate, which this window has not measured.
+        }
         job.writers = writers;
         job.advancedMs = nowMs;
         job.progress = progress;
         if (nowMs - job.windowStartMs >= WINDOW_MS) {
             job.endWindow(nowMs);
         }
+    }
+
+    /** Forgets a job that must neither take more than its share of the event loop nor slow its writers. */
+    public void forget(Object id) {
+        jobs.remove(id);
     }
 
     /** Returns whether a job has fallen behind the work that arrives. It keeps this state until it ends. */

@@ -97,6 +97,18 @@ final class JobProgressMonitorTest {
     }
 
     @Test
+    void limitIsNotBasedOnAWindowInWhichTheWritersWereExempt() {
+        for (int ms = 0; ms < 3 * JobProgressMonitor.WINDOW_MS - 10; ms++) {
+            monitor.beginIteration(++nowMs);
+            totalWork += OFFERED_BYTES_PER_MS;
+            confirmedWork += OFFERED_BYTES_PER_MS;
+            monitor.report(JOB, new Progress(0, confirmedWork, totalWork), null);
+        }
+
+        assertThat(runWindows(2, OFFERED_BYTES_PER_MS)).isGreaterThan(OFFERED_BYTES_PER_MS / 2);
+    }
+
+    @Test
     void writersAreReleasedIfSlowingThemDoesNotHelp() {
         for (int window = 0; window < JobProgressMonitor.MAX_WINDOWS_AT_LOWEST_RATE + 5; window++) {
             assertThat(runWindows(1, 1)).isGreaterThan(OFFERED_BYTES_PER_MS / JobProgressMonitor.MAX_SLOWDOWN - 10);

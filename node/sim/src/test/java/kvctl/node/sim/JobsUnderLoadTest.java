@@ -26,6 +26,7 @@ import kvctl.protocol.Change;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.raft.RaftStatus;
+import kvctl.sim.LinkFaults;
 import kvctl.sim.Simulation;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -35,7 +36,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Runs each background job during a load that saturates the nodes until the job has finished (HAZARDS A15). The event
  * loops are charged for their traffic and their reads, so the job and the clients compete for them. A
- * {@link Bystander} works beside each load. Jobs that can never finish must leave the writers alone.
+ * {@link Bystander} works beside each load. Jobs that can never finish, or that a faulty follower causes again and
+ * again, must leave the writers alone.
  */
 @Tag("ci")
 public final class JobsUnderLoadTest {
@@ -104,6 +106,22 @@ public final class JobsUnderLoadTest {
         LOST_CONFIRMATIONS,
         CRASH
     }
+
+    /** A lasting fault that makes one follower fall behind again and again. */
+    enum FollowerFault {
+        LOSES_MANY_MESSAGES,
+        LOSES_SOME_MESSAGES,
+        FLAPPING_LINKS,
+        REPEATED_PAUSES,
+        REPEATED_CRASHES
+    }
+
+    enum Pace {
+        LIGHT,
+        SATURATING
+    }
+
+    public record FaultyFollowerCase(FollowerFault fault, Kind load, Pace pace) {}
 
     public record EndlessCase(Job job, Kind load, Obstacle obstacle) {}
 
@@ -225,6 +243,69 @@ public final class JobsUnderLoadTest {
         assertThat(test.obstacle() == Obstacle.CRASH || !isFinished.getAsBoolean())
                 .as("the obstacle has stopped the job")
                 .isTrue();
+    }
+
+    static List<FaultyFollowerCase> faultyFollowerCases() {
+        Enum<?>[] reads =
+                Stream.of(Kind.values()).filter(kind -> !kind.isWrite()).toArray(Enum<?>[]::new);
+        return TestSet.sample(PairwiseCases.generate(FaultyFollowerCase.class, reads), 3);
+    }
+
+    @ParameterizedTest
+    @MethodSource("faultyFollowerCases")
+    void A18_followerThatKeepsFallingBehindDoesNotSlowTheMajority(FaultyFollowerCase test) {
+        startCluster(
+                new Case(Job.BACKUP, test.load(), Fault.NONE, Spread.ONE_SHARD, Order.RANDOM, ReadLevel.LINEARIZABLE),
+                6_000,
+                List.of(TARGET_NODE));
+        load.start(8, test.pace() == Pace.LIGHT ? pause(200) : Runnable::run);
+        long usualRequests = countRequests(WARM_UP_MS);
+        int follower = findFollower();
+
+        for (int period = 0; period < 12; period++) {
+            setFault(follower, test.fault(), period % 3 == 0);
+            long requests = countRequests(WARM_UP_MS);
+            // The first outage looks like a restart, after which a copy may slow the writers.
+            if (period >= 4 || test.pace() == Pace.LIGHT) {
+                assertThat(requests)
+                        .as("the writes from %d ms after the fault has begun", period * WARM_UP_MS)
+                        .isGreaterThan(usualRequests * 2 / 3);
+            }
+        }
+        assertThat(load.failures()).isEmpty();
+        bystander.assertUndisturbed();
+    }
+
+    private void setFault(int nodeId, FollowerFault fault, boolean isOutage) {
+        SimServer server = cluster.server(nodeId);
+        switch (fault) {
+            case LOSES_MANY_MESSAGES -> loseMessages(nodeId, 0.3);
+            case LOSES_SOME_MESSAGES -> loseMessages(nodeId, 0.05);
+            case FLAPPING_LINKS -> loseMessages(nodeId, isOutage ? 1 : 0);
+            case REPEATED_PAUSES -> {
+                if (isOutage) {
+                    server.pause();
+                } else if (server.isPaused()) {
+                    server.resume();
+                }
+            }
+            case REPEATED_CRASHES -> {
+                if (isOutage) {
+                    cluster.crashNode(nodeId);
+                } else if (!server.isUp()) {
+                    cluster.startNode(nodeId);
+                }
+            }
+        }
+    }
+
+    private void loseMessages(int nodeId, double share) {
+        LinkFaults lossy =
+                new LinkFaults(LinkFaults.NONE.delayMinUs(), LinkFaults.NONE.delayMeanUs(), share, 0, 0, 0, 0);
+        IntStream.rangeClosed(1, TARGET_NODE).filter(peerId -> peerId != nodeId).forEach(peerId -> {
+            cluster.network().setFaults(nodeId, peerId, lossy);
+            cluster.network().setFaults(peerId, nodeId, lossy);
+        });
     }
 
     /** Runs the cases that detect the mutants of flow control. */
