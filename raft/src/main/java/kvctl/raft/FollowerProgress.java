@@ -178,8 +178,8 @@ final class FollowerProgress {
      * Returns false if the follower is interrupted repeatedly, as by a lossy or flapping link. It would then fall behind
      * again after any copy, so slowing the writers gains nothing (HAZARDS A18).
      */
-    boolean isSteady(long nowMs) {
-        return nowMs >= unsteadyUntilMs;
+    boolean isSteady() {
+        return lastContactMs >= unsteadyUntilMs;
     }
 
     /** Records a piece of a copy. Pipelined entries are counted by {@link #onEntriesSent} instead. */

@@ -425,8 +425,7 @@ final class LeaderState {
 
     void reportCopyProgress(FollowerProgress progress, long pieceBytes, Outbox outbox) {
         progress.onPieceSent(pieceBytes);
-        boolean isSteady = progress.isSteady(progress.lastContactMs);
-        outbox.onCopyProgress(groupId, progress.nodeId, progress.confirmedBytes(), appendedBytes, isSteady);
+        outbox.onCopyProgress(groupId, progress.nodeId, progress.confirmedBytes(), appendedBytes, progress.isSteady());
     }
 
     /**

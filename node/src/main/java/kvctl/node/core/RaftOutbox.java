@@ -1,8 +1,11 @@
 package kvctl.node.core;
 
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.IntPredicate;
 import kvctl.node.control.DiskSpaceTracker;
+import kvctl.node.flow.BackgroundBudget;
 import kvctl.node.flow.CopyPacer;
 import kvctl.node.flow.JobProgressMonitor;
 import kvctl.node.flow.JobProgressMonitor.Progress;
@@ -18,6 +21,10 @@ final class RaftOutbox implements Outbox {
     private final CopyPacer pacer;
     private final ReplicationWindow window;
     private final IntPredicate isSlowPeer;
+
+    /** The peers that keep falling behind. Their copies never end, so these get only short slices of the event loop. */
+    private final Set<Integer> unsteadyPeers = new HashSet<>();
+
     private Outbox observer = (groupId, to, message) -> {};
 
     RaftOutbox(
@@ -74,18 +81,24 @@ final class RaftOutbox implements Outbox {
 
     @Override
     public int pieceBytes(int to, int usualBytes, int maxBytes) {
-        return Math.min(
-                pacer.maxPieceBytes(to, 1), CopyPacer.bytesForDistance(pacer.roundTripMs(to), usualBytes, maxBytes));
+        int wantedBytes = unsteadyPeers.contains(to)
+                ? Math.min(usualBytes, BackgroundBudget.SLICE_BYTES)
+                : CopyPacer.bytesForDistance(pacer.roundTripMs(to), usualBytes, maxBytes);
+        return Math.min(pacer.maxPieceBytes(to, 1), wantedBytes);
     }
 
     @Override
     public boolean tryStartPiece(int groupId, int to) {
-        return pacer.tryStartPiece(List.of(groupId, to), to);
+        List<Integer> copy = List.of(groupId, to);
+        return pacer.tryStartPiece(copy, to)
+                && (!unsteadyPeers.contains(to) || pacer.budget().tryStartSlice(copy));
     }
 
     @Override
     public boolean tryStartSnapshotChunk(int groupId, int to) {
-        return pacer.tryStartBackgroundPiece(List.of(groupId, to), to);
+        return unsteadyPeers.contains(to)
+                ? tryStartPiece(groupId, to)
+                : pacer.tryStartBackgroundPiece(List.of(groupId, to), to);
     }
 
     @Override
@@ -109,9 +122,12 @@ final class RaftOutbox implements Outbox {
         JobProgressMonitor jobs = pacer.budget().progress();
         List<Integer> copy = List.of(groupId, to);
         if (isSteady) {
+            unsteadyPeers.remove(to);
             boolean isHealthy = isWorthWaitingFor(to) && !pacer.isOnlyNarrowLink(to);
-            jobs.report(copy, new Progress(0, confirmedBytes, appendedBytes), isHealthy ? Writers.ofGroup(groupId) : null);
+            jobs.report(
+                    copy, new Progress(0, confirmedBytes, appendedBytes), isHealthy ? Writers.ofGroup(groupId) : null);
         } else {
+            unsteadyPeers.add(to);
             jobs.forget(copy);
         }
     }
