@@ -14,7 +14,6 @@ import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import kvctl.client.Call.State;
 import kvctl.client.RetryPolicy.Action;
-import kvctl.protocol.Feature;
 import kvctl.protocol.RefusalFact;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -238,8 +237,8 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener, Meta
         if (call.request == null) {
             call.buildProtocolRequest(connections.sessionWatermark(call.shardId));
         }
-        if (call.request.leastVersion() > queue.node.protocolVersion) {
-            fail(call, ClientErrors.conflictError(call, Feature.refuseUnsupported(queue.node.name)));
+        if (queue.node.isTooOldFor(call.request)) {
+            retrier.onNodeTooOld(call, queue.node, false, nowMs);
         } else if (call.largeBytes == 0) {
             transmit(call, queue, nowMs);
         } else if (queue.waitingLargeWrites.isEmpty() && FlowController.hasCapacityForLargeWrite(queue)) {

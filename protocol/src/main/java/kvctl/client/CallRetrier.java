@@ -3,6 +3,7 @@ package kvctl.client;
 import java.util.function.Predicate;
 import kvctl.client.Call.State;
 import kvctl.client.RetryPolicy.Action;
+import kvctl.protocol.Hello;
 import kvctl.protocol.RefusalFact;
 import kvctl.protocol.Response;
 
@@ -78,6 +79,26 @@ final class CallRetrier {
                 backOff(call, nowMs);
             }
             default -> backOff(call, nowMs);
+        }
+    }
+
+    /**
+     * Handles a call that a node would not understand. The call fails only if no other node can answer it, so an older
+     * follower, or a leader that the client merely remembers, is no obstacle.
+     *
+     * @param isLeader whether another node has just named this one as the leader
+     */
+    void onNodeTooOld(Call call, NodeLink node, boolean isLeader, long nowMs) {
+        Response.Refused refused = Hello.refuseOlderNode(node.name);
+        boolean isOnlyChoice = call.isPinnedToNode()
+                || isLeader && !call.allowsAnyReplica()
+                || router.candidatesFor(call).stream().allMatch(each -> each != null && each.isTooOldFor(call.request));
+        if (isOnlyChoice && call.pendingAttempts.isEmpty()) {
+            dispatcher.fail(call, ClientErrors.conflictError(call, refused));
+        } else {
+            call.lastRejection = call.lastRejection == null ? refused.message() : call.lastRejection;
+            connections.invalidateCachedLeader(call.groupId, node);
+            backOff(call, nowMs);
         }
     }
 
@@ -158,7 +179,9 @@ final class CallRetrier {
         int groupId = call.groupId;
         boolean leaderChanged = metadata.applyLeaderHint(groupId, node, hint, nowMs);
         NodeLink leader = connections.linkById(connections.cachedLeaderId(groupId));
-        if (retries.afterLeaderHint(call, leader, nowMs) == Action.RETRY_NOW) {
+        if (leader != null && call.request != null && leader.isTooOldFor(call.request)) {
+            onNodeTooOld(call, leader, leader.nodeId == hint, nowMs);
+        } else if (retries.afterLeaderHint(call, leader, nowMs) == Action.RETRY_NOW) {
             call.immediateRetries++;
             dispatcher.sendWhenConnected(call, leader, nowMs);
         } else {

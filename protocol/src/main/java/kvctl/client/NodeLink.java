@@ -1,6 +1,7 @@
 package kvctl.client;
 
 import kvctl.protocol.LatencyEstimate;
+import kvctl.protocol.Request;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -151,5 +152,10 @@ final class NodeLink {
     /** Returns the node's name for error messages, followed by its address unless the two are the same. */
     String nameAndAddress() {
         return name.equals(address) ? address : name + " at " + address;
+    }
+
+    /** Returns whether the node is connected and would not understand a request. */
+    boolean isTooOldFor(Request request) {
+        return state == State.OPEN && request.leastVersion() > protocolVersion;
     }
 }

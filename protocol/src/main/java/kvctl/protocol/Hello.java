@@ -72,6 +72,13 @@ public record Hello(
                 + "); install this release there, and upgrade a cluster by stopping all nodes and starting them again";
     }
 
+    /** Returns the refusal of a request that needs a newer protocol version than a node has. */
+    @Internal
+    public static Response.Refused refuseOlderNode(String nodeName) {
+        return RefusalFact.UNSUPPORTED_FEATURE.refuse(
+                nodeName + " runs an older release of kvctl, which can't do this. Restart it with this release.");
+    }
+
     /**
      * Returns a copy of this handshake message that marks the sending node as not yet admitted to the cluster, for
      * example after it lost its disk. Such a node holds no state that could conflict with votes or writes that it
