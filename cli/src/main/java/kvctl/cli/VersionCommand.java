@@ -6,7 +6,7 @@ import kvctl.ops.output.JsonWriter;
 import kvctl.protocol.BuildInfo;
 import picocli.CommandLine.Command;
 
-/** The {@code version} command, which prints the kvctl version, the Java version and the commit of the build. */
+/** The {@code version} command, which prints the kvctl version and release, the Java version and the commit of the build. */
 @Command(
         header = "Show the version; the same as --version.",
         footer = {"  Print the version as text or as JSON:", "    kvctl version", "    kvctl version -o json"})
@@ -31,14 +31,15 @@ final class VersionCommand implements Callable<Integer> {
                             .beginContainer('{')
                             .writeField("schema", "kvctl/version/1")
                             .writeField("version", BuildInfo.CURRENT.version())
+                            .writeField("release", BuildInfo.RELEASE)
                             .writeField("java", java)
                             .writeField("commit", commit.isEmpty() ? null : commit)
                             .endContainer('}')
                             .toString());
         } else {
             shell.console()
-                    .println("kvctl " + BuildInfo.CURRENT.version() + " (Java " + java + ")"
-                            + (commit.isEmpty() ? "" : ", commit " + commit));
+                    .println("kvctl " + BuildInfo.CURRENT.version() + " (release " + BuildInfo.RELEASE + ", Java "
+                            + java + ")" + (commit.isEmpty() ? "" : ", commit " + commit));
         }
         return 0;
     }

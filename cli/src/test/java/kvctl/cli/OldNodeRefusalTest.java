@@ -11,7 +11,7 @@ final class OldNodeRefusalTest extends FakeNodeTestBase {
     void commandNamesTheUpgradeStepAndSendsNoWrite() {
         node.setProtocolVersion(Hello.OLDEST_VERSION - 1);
         assertThat(kv.run("put", "city", "Delhi")).isNotZero();
-        assertThat(kv.err()).contains("release 11", "all nodes");
+        assertThat(kv.err()).contains("release 12", "all nodes");
         assertThat(node.writtenKeys()).isEmpty();
 
         node.setProtocolVersion(Hello.OLDEST_VERSION);

@@ -32,14 +32,15 @@ final class ReleasedJsonTest {
             "only has subcommands",
             List.of("checkpoint", "cluster", "explain", "migrate", "nemesis", "node", "replica", "topology"),
             "is interactive",
-            List.of("record", "repl", "top"),
+            List.of("edit", "record", "repl", "top"),
             "prints plain text in every format",
-            List.of("check status", "completion", "echo", "help", "nemesis run", "node run", "send"),
+            List.of("check status", "cluster recover", "completion", "echo", "help", "nemesis run", "node run", "send"),
             "prints no result",
             List.of(
                     "check start",
                     "checkpoint delete",
                     "client",
+                    "cluster run",
                     "cluster use",
                     "expect",
                     "expect-error",
@@ -127,6 +128,7 @@ final class ReleasedJsonTest {
                 "get city", "get city --read stale", "get \"\\xff\"", "get city count --read stale", "ttl city");
         output.recordJson(
                 "scan", "scan --limit 1 --read stale", "scan --keys-only", "scan --count --read stale", "keys");
+        output.recordJson("keys --count", "keys --summary", "keys --limit 1");
         output.recordJson("watch city --from 0 --count 1");
     }
 

@@ -17,7 +17,8 @@ public record Release(String commit) {
                     "e324afd5",
                     "dd0a4565",
                     "a79a1d0e",
-                    "746c5c7b")
+                    "746c5c7b",
+                    "756e77117")
             .map(Release::new)
             .toList();
 

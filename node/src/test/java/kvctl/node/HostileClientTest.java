@@ -234,7 +234,7 @@ class HostileClientTest {
         assertThat(sendRejectedHello(newer))
                 .isEqualTo(new HelloReply.Refused(
                         HelloReply.Code.WRONG_VERSION,
-                        "n1 speaks protocol versions 15 to " + Hello.VERSION + ", not 100 to 101"));
+                        "n1 speaks protocol versions 16 to " + Hello.VERSION + ", not 100 to 101"));
     }
 
     @Test

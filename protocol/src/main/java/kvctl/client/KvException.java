@@ -177,12 +177,6 @@ public final class KvException extends RuntimeException {
         return Text.of(explanation);
     }
 
-    /** Returns whether the request was refused because a node lacks a feature, so that an older request may succeed. */
-    @Internal
-    public boolean isUnsupported() {
-        return states(RefusalFact.UNSUPPORTED_FEATURE);
-    }
-
     /** Returns whether the refusal that ended the request states the fact. */
     @Internal
     public boolean states(RefusalFact fact) {

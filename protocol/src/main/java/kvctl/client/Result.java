@@ -20,8 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param node the name of the node that responded
  * @param attempts the number of times that the request was sent
  * @param tag the request id of a write, or null if the request is not a write
- * @param isDuplicate whether an earlier attempt of the write had already been executed, and this is its result. Only
- *     nodes with {@link kvctl.protocol.Feature#WRITE_OUTCOMES} report that
+ * @param isDuplicate whether an earlier attempt of the write had already been executed, and this is its result
  */
 public record Result(
         Response response,

@@ -16,6 +16,10 @@ public record BuildInfo(String version, String commit) {
     private static final int SHORT_HASH_LENGTH = 8;
     private static final int FULL_HASH_LENGTH = 40;
 
+    /** The number by which the changelog names this release. */
+    @Internal
+    public static final int RELEASE = 13;
+
     /** The build of kvctl that this JVM is running. */
     public static final BuildInfo CURRENT = new BuildInfo(readCurrentVersion(), readCurrentCommit());
 

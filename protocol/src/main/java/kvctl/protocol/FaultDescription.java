@@ -4,7 +4,7 @@ import java.util.List;
 
 /**
  * Reads a {@link FaultStatus#description}, which is the command that injected the fault. Nodes and checkpoints keep no
- * other record of the command's arguments, and release 11 writes the same text, which makes it part of the wire format.
+ * other record of the command's arguments, and every release writes the same text, which makes it part of the wire format.
  */
 public final class FaultDescription {
     private FaultDescription() {}

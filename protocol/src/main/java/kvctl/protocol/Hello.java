@@ -39,11 +39,11 @@ public record Hello(
     /** The newest protocol version that this build supports. */
     public static final int VERSION = 16;
 
-    /** The oldest protocol version that this build still supports, which is that of release 11. */
-    public static final int OLDEST_VERSION = 15;
+    /** The oldest protocol version that this build still supports, which is that of release 12. */
+    public static final int OLDEST_VERSION = 16;
 
     /**
-     * The minimum version that a hello states, unless it comes from the node of a ring. Release 11 takes a peer with a
+     * The minimum version that a hello states, unless it comes from the node of a ring. A node takes a peer with a
      * minimum of 7 or more for such a node, so the receiver tests the maximum against {@link #OLDEST_VERSION} instead.
      */
     private static final int STATED_MIN_VERSION = 1;
@@ -68,7 +68,7 @@ public record Hello(
 
     /** Returns the refusal of a node or client whose newest protocol version is below {@link #OLDEST_VERSION}. */
     public static String describeTooOld(String who, int version) {
-        return who + " runs a release of kvctl before release 11 (protocol version " + version
+        return who + " runs a release of kvctl before release 12 (protocol version " + version
                 + "); install this release there, and upgrade a cluster by stopping all nodes and starting them again";
     }
 

@@ -4,10 +4,10 @@ import kvctl.protocol.Response.Code;
 
 /**
  * A fact about a refusal, from which a client decides what to do or to suggest. Each belongs to one code, and is a bit of
- * the refusal's {@code leaderId}, so new constants go last. Release 11 sends none, and ignores them except in BUSY.
+ * the refusal's {@code leaderId}, so new constants go last.
  */
 public enum RefusalFact {
-    /** A node lacks a {@link Feature}, so an older request may succeed. */
+    /** A node does not support the protocol version of the request. */
     UNSUPPORTED_FEATURE(Code.CONFLICT),
     /** The newest configuration is not the expected one. */
     OUTDATED_CONFIGURATION(Code.CONFLICT),

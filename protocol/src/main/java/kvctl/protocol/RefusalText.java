@@ -1,10 +1,7 @@
 package kvctl.protocol;
 
-/** The phrases of refusals that release 11 sends or matches, which makes them part of the wire format. */
+/** The phrases of refusals that several classes use. Those that are matched are part of the wire format. */
 public final class RefusalText {
-    /** Precedes the version of a shard whose replica is behind the session that reads it. */
-    public static final String ONLY_AT_VERSION = " only at version ";
-
     /** Precedes a peer's own words in {@link HostHealth.Link#refusal}. */
     public static final String BY_PEER = "refused: ";
 
@@ -15,23 +12,6 @@ public final class RefusalText {
     public static final String QUEUE_FULL = " has too many waiting requests.";
 
     private RefusalText() {}
-
-    /** Adds the fact that a node of release 11 states only in words. Other messages can quote a user's key. */
-    static Response.Refused addReleasedFact(Response.Refused refused) {
-        String message = refused.message();
-        RefusalFact fact = switch (refused.code()) {
-            case BUSY -> message.endsWith(QUEUE_FULL) ? RefusalFact.QUEUE_FULL : null;
-            case TOO_OLD -> message.contains(ONLY_AT_VERSION) ? RefusalFact.BEHIND_SESSION : null;
-            case BAD_REQUEST ->
-                switch (message) {
-                    case Txn.NO_INTEGER -> RefusalFact.NOT_AN_INTEGER;
-                    case Txn.OVERFLOW -> RefusalFact.OVERFLOW;
-                    default -> null;
-                };
-            default -> null;
-        };
-        return fact == null ? refused : fact.refuse(message);
-    }
 
     /** Returns why a link was refused, without {@link #BY_PEER}. */
     public static String reasonOf(HostHealth.Link link) {

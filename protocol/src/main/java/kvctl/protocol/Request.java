@@ -32,7 +32,7 @@ public sealed interface Request {
 
     /**
      * Returns the minimum protocol version that a node must support to receive this request. An older node would close
-     * the connection.
+     * the connection. A leader proposes a write only once all nodes support that version.
      */
     default int leastVersion() {
         return Hello.OLDEST_VERSION;
@@ -169,11 +169,6 @@ public sealed interface Request {
                     .mapToInt(key -> KEY_OVERHEAD_BYTES + key.length)
                     .sum();
         }
-
-        @Override
-        public int leastVersion() {
-            return Feature.MULTI_KEY_READS.version();
-        }
     }
 
     /** Sets the value of a key unconditionally. */
@@ -232,11 +227,6 @@ public sealed interface Request {
             }
             return bytes;
         }
-
-        @Override
-        public int leastVersion() {
-            return Feature.MULTI_KEY_PUTS.version();
-        }
     }
 
     /** Appends {@code value} to the key's current value. A missing key is treated as empty. */
@@ -294,11 +284,6 @@ public sealed interface Request {
         @Override
         public int payloadBytes() {
             return (int) txn.bytes();
-        }
-
-        @Override
-        public int leastVersion() {
-            return txn.leastVersion();
         }
     }
 
@@ -488,23 +473,13 @@ public sealed interface Request {
      *
      * @param after the id of the last session of the previous page, or {@link SavedSessions.Id#ZERO} for the first page
      */
-    record ReadSessions(int shardId, long viewId, SavedSessions.Id after) implements OfSnapshot {
-        @Override
-        public int leastVersion() {
-            return Feature.SESSION_BACKUPS.version();
-        }
-    }
+    record ReadSessions(int shardId, long viewId, SavedSessions.Id after) implements OfSnapshot {}
 
     /**
      * Adds the client sessions of a backup to those of a shard. It is idempotent. The response is
      * {@link Response.Written}, with the shard's version.
      */
     record RestoreSessions(int shardId, SavedSessions saved) implements Request {
-        @Override
-        public int leastVersion() {
-            return Feature.SESSION_BACKUPS.version();
-        }
-
         @Override
         public int payloadBytes() {
             return saved.sizeBytes();
@@ -525,11 +500,6 @@ public sealed interface Request {
     record Restore(WriteId tag, int shardId, long version, List<Response.Row> rows) implements Request {
         public Restore {
             rows = List.copyOf(rows);
-        }
-
-        @Override
-        public int leastVersion() {
-            return AbsoluteExpiry.isUsedBy(rows) ? Feature.ABSOLUTE_EXPIRY.version() : Hello.OLDEST_VERSION;
         }
 
         @Override
@@ -700,12 +670,6 @@ public sealed interface Request {
     record InjectFault(String id, String description, List<Fault> rules, long forMs, long seed) implements OfFaults {
         public InjectFault {
             rules = List.copyOf(rules);
-        }
-
-        @Override
-        public int leastVersion() {
-            boolean dropsReplies = rules.stream().anyMatch(rule -> rule instanceof Fault.DropReplies);
-            return dropsReplies ? Feature.DROPPED_REPLIES.version() : Hello.OLDEST_VERSION;
         }
     }
 

@@ -14,7 +14,6 @@ final class ResponseCodec {
     private static final int UNCHANGED = 4;
     private static final int PAGE = 5;
     private static final int SHARD_MAP = 6;
-    private static final int STATUS = 7;
     private static final int OK = 8;
     private static final int REFUSED = 9;
     private static final int RECONFIGURED = 10;
@@ -52,9 +51,7 @@ final class ResponseCodec {
     private static final int MEMORY_USAGE = 73;
     private static final int MIGRATIONS = 92;
     private static final int SHARD_MAP_WITH_ZONES = 93;
-    private static final int STATUS_WITH_PLACEMENT = 94;
-    private static final int STATUS_WITH_TASKS = 95;
-    private static final int STATUS_WITH_SLOW_NODES = 96;
+    private static final int STATUS = 96;
 
     private static final Response.Code[] CODES = Response.Code.values();
     private static final Freshness.Level[] LEVELS = Freshness.Level.values();
@@ -98,7 +95,7 @@ final class ResponseCodec {
             case Response.MapReply(var map) ->
                 ShardMapCodec.writeWithZones(
                         out.start(ShardMapCodec.hasZones(map) ? SHARD_MAP_WITH_ZONES : SHARD_MAP), map);
-            case Response.StatusReply(var status) -> writeNodeStatus(out.start(STATUS_WITH_SLOW_NODES), status);
+            case Response.StatusReply(var status) -> writeNodeStatus(out.start(STATUS), status);
             case Response.VersionReply(var version) -> out.start(VERSION).string(version);
             case Response.DiagnosticsReply(var report) -> DiagnosticsCodec.write(out.start(DIAGNOSTICS), report);
             case Response.EntryTextsReply(var entries) -> writeEntrySummaries(out, entries);
@@ -205,8 +202,7 @@ final class ResponseCodec {
             case MERGED_PAGE -> readMergedPage(in);
             case SHARD_MAP -> new Response.MapReply(ShardMapCodec.read(in));
             case SHARD_MAP_WITH_ZONES -> new Response.MapReply(ShardMapCodec.readWithZones(in));
-            case STATUS, STATUS_WITH_PLACEMENT, STATUS_WITH_TASKS, STATUS_WITH_SLOW_NODES ->
-                new Response.StatusReply(readNodeStatus(in, kind));
+            case STATUS -> new Response.StatusReply(readNodeStatus(in));
             case VERSION -> new Response.VersionReply(in.string());
             case DIAGNOSTICS -> new Response.DiagnosticsReply(DiagnosticsCodec.read(in));
             case ENTRY_SUMMARIES -> new Response.EntryTextsReply(in.readList(4, DiagnosticsCodec::readLogEntrySummary));
@@ -227,8 +223,7 @@ final class ResponseCodec {
             case RELAXED_READ -> readWeakReadResponse(in);
             case COUNTED -> new Response.Counted(in.varint(), in.bytes(), in.varint(), in.varintAsInt(), in.varint());
             case ACCEPTED -> new Response.Accepted(in.varint(), in.varintAsInt(), in.varint());
-            case REFUSED ->
-                RefusalText.addReleasedFact(new Response.Refused(readErrorCode(in), in.string(), in.varintAsInt()));
+            case REFUSED -> new Response.Refused(readErrorCode(in), in.string(), in.varintAsInt());
             default -> throw new ProtocolException("unknown kind of response: " + kind);
         };
     }
@@ -487,9 +482,7 @@ final class ResponseCodec {
         return new NodeStatus.Store(in.bool(), in.varint(), in.varint(100), in.varint(), in.varint(), in.varint());
     }
 
-    /** Reads a status of any of the four kinds. A node with protocol version 15 sends the shortest one that fits. */
-    private static NodeStatus readNodeStatus(BytesReader in, int kind) throws ProtocolException {
-        boolean hasPlacement = kind != STATUS;
+    private static NodeStatus readNodeStatus(BytesReader in) throws ProtocolException {
         return new NodeStatus(
                 in.varintAsInt(),
                 in.string(),
@@ -501,14 +494,11 @@ final class ResponseCodec {
                 readStorageUsage(in),
                 in.readList(12, ResponseCodec::readReplicaStatus),
                 in.readList(1, BytesReader::string),
-                hasPlacement && in.bool(),
-                hasPlacement ? ConfigurationCodec.readNodeIds(in) : List.of(),
-                kind >= STATUS_WITH_TASKS ? in.readList(5, ResponseCodec::readPlacementTask) : List.of(),
-                kind >= STATUS_WITH_TASKS
-                        ? in.readList(
-                                2, each -> new GroupVoters(each.varintAsInt(), ConfigurationCodec.readNodeIds(each)))
-                        : List.of(),
-                kind == STATUS_WITH_SLOW_NODES ? in.readList(4, ResponseCodec::readSlowNode) : List.of());
+                in.bool(),
+                ConfigurationCodec.readNodeIds(in),
+                in.readList(5, ResponseCodec::readPlacementTask),
+                in.readList(2, each -> new GroupVoters(each.varintAsInt(), ConfigurationCodec.readNodeIds(each))),
+                in.readList(4, ResponseCodec::readSlowNode));
     }
 
     private static NodeStatus.Replica readReplicaStatus(BytesReader in) throws ProtocolException {

@@ -427,15 +427,6 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         return new Txn(plain, writes);
     }
 
-    /** Returns the minimum protocol version that a node must support to receive this transaction. */
-    @Internal
-    public int leastVersion() {
-        if (AbsoluteExpiry.isUsedBy(this)) {
-            return Feature.ABSOLUTE_EXPIRY.version();
-        }
-        return hasAbsentSinceCondition() ? Feature.ABSENT_SINCE_CONDITIONS.version() : Hello.OLDEST_VERSION;
-    }
-
     /** Returns whether the transaction involves a single key, and only sets or removes its TTL. */
     public boolean isTtlUpdate() {
         return !writes.isEmpty()

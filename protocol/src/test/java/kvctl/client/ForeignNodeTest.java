@@ -33,17 +33,17 @@ class ForeignNodeTest {
     }
 
     @Test
-    void nodesBeforeRelease11AreRefusedWithTheUpgradeStep() {
+    void nodesBeforeRelease12AreRefusedWithTheUpgradeStep() {
         VirtualTransport net = createNetwork(1, List.of());
-        net.nodes.values().forEach(node -> node.protocolVersion = 14);
+        net.nodes.values().forEach(node -> node.protocolVersion = 15);
 
         KvException failure = net.awaitFailure(connect(net, 5).putAsync("k", "v"));
 
         assertThat(failure.code()).isEqualTo(KvException.Code.WRONG_CLUSTER);
-        assertThat(failure).hasMessageContaining("release 11").hasMessageContaining("all nodes");
+        assertThat(failure).hasMessageContaining("release 12").hasMessageContaining("all nodes");
         assertThat(net.sentRequests).isZero();
 
-        net.nodes.values().forEach(node -> node.protocolVersion = 15);
+        net.nodes.values().forEach(node -> node.protocolVersion = 16);
         assertThat(net.awaitResult(connect(net, 5).putAsync("k", "v")).done()).isTrue();
     }
 

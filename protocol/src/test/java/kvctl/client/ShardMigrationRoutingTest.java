@@ -13,7 +13,6 @@ import kvctl.client.KvException.Code;
 import kvctl.client.KvException.Outcome;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
-import kvctl.protocol.Feature;
 import kvctl.protocol.Placement;
 import kvctl.protocol.RefusalFact;
 import kvctl.protocol.Request;
@@ -349,11 +348,6 @@ class ShardMigrationRoutingTest {
                         .explanation()
                         .suggestions())
                 .containsExactly(Suggestion.of("migrate cancel"));
-        assertThat(failWith(Feature.refuseUnknownSupport("n2")).isUnsupported()).isTrue();
-        assertThat(failWith(Response.Refused.conflict(
-                                Feature.refuseUnsupported("n2").message()))
-                        .isUnsupported())
-                .isFalse();
     }
 
     private KvException failWith(Response refusal) {

@@ -14,7 +14,7 @@ final class OpTest {
 
     @Test
     void everySupportedNodeKnowsAllOperationsAndFaults() {
-        String step = "a new %s needs a row in Feature, and its request must return that version from leastVersion()";
+        String step = "a new %s needs a new Hello.VERSION, which its request must return from leastVersion()";
         assertThat(Op.values()).as(step, "operation").hasSize(6);
         assertThat(FaultKind.values()).as(step, "fault").hasSize(14);
     }

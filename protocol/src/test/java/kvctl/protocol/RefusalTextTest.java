@@ -11,13 +11,10 @@ import org.junit.jupiter.api.Test;
 final class RefusalTextTest {
     @Test
     void releasedPhrasesAreUnchanged() {
-        assertThat(RefusalText.ONLY_AT_VERSION).isEqualTo(" only at version ");
         assertThat(RefusalText.BY_PEER).isEqualTo("refused: ");
         assertThat(RefusalText.ofUnknownDirectory("a", "b"))
                 .isEqualTo(
                         "a no longer has the data directory that b knows, so it may have forgotten votes and writes");
-        assertThat(Txn.NO_INTEGER).isEqualTo("The value is not an integer, so nothing was written.");
-        assertThat(Txn.OVERFLOW).isEqualTo("The sum does not fit into 64 bits, so nothing was written.");
     }
 
     private static Response.Refused transmit(Code code, String message, int leaderId) throws ProtocolException {
@@ -30,15 +27,6 @@ final class RefusalTextTest {
         return Stream.of(RefusalFact.values())
                 .filter(transmit(code, message, leaderId)::states)
                 .toList();
-    }
-
-    @Test
-    void refusalsOfRelease11GetTheirFacts() throws ProtocolException {
-        assertThat(factsOf(Code.BAD_REQUEST, Txn.NO_INTEGER, 0)).containsExactly(RefusalFact.NOT_AN_INTEGER);
-        assertThat(factsOf(Code.BAD_REQUEST, Txn.OVERFLOW, 0)).containsExactly(RefusalFact.OVERFLOW);
-        assertThat(factsOf(Code.BUSY, "n1 has too many waiting requests.", 0)).containsExactly(RefusalFact.QUEUE_FULL);
-        assertThat(factsOf(Code.TOO_OLD, "n1 has shard 1 only at version 2, but version 3 was requested.", 2))
-                .containsExactly(RefusalFact.BEHIND_SESSION);
     }
 
     @Test

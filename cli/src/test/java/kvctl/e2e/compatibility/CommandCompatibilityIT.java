@@ -44,9 +44,7 @@ final class CommandCompatibilityIT {
      * The intended differences by example or script name, as a failure prints them. Each belongs in the changelog.
      * A listed difference that no longer occurs fails the test.
      */
-    private static final Map<String, List<String>> INTENDED_DIFFERENCES = Map.of(
-            // The fixture's users.csv is a hand-written input of another example, which an export must not replace.
-            "kvctl export user: --out users.csv", List.of("exits with 2 instead of 0"));
+    private static final Map<String, List<String>> INTENDED_DIFFERENCES = Map.of();
 
     /**
      * An election in one of the clusters changes what commands such as {@code doctor} report. For examples that start

@@ -41,6 +41,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 final class PreviousReleaseIT {
     private static final String OLD_COMMIT = Release.previous().commit();
 
+    private static final int SHORT_HASH_LENGTH = 8;
+
     /** Each group gets enough writes to compact its log, so that a new replica needs a snapshot. */
     private static final int KEYS = 24_000;
 
@@ -83,7 +85,7 @@ final class PreviousReleaseIT {
         try (KvClient client = KvctlRunner.newClient(current.basePort())) {
             return IntStream.rangeClosed(1, nodeCount)
                     .mapToObj(id -> client.await(client.admin().versionAsync(id, Duration.ofSeconds(60))))
-                    .map(version -> version.contains(OLD_COMMIT))
+                    .map(version -> version.contains(OLD_COMMIT.substring(0, SHORT_HASH_LENGTH)))
                     .toList();
         }
     }
@@ -126,7 +128,7 @@ final class PreviousReleaseIT {
                     List.of("migrate pause", "join g3 n1 n2 n3 --no-wait", "migrate cancel", "migrate resume")) {
                 run(current, command);
             }
-            assertThat(run(current, "doctor")).contains("Release 11 can read the data.");
+            assertThat(run(current, "doctor")).contains("Release 12 can read the data.");
             assertThat(run(old, "doctor")).doesNotContain("no health report");
             writers.forEach(SequenceAppender::awaitNextAppend);
 
@@ -144,7 +146,6 @@ final class PreviousReleaseIT {
         run(old, "cluster verify");
     }
 
-    /** The previous release applies a batch of SETs as a follower, but does not accept one as the leader. */
     @Test
     void pipelinedSetsTakeEffectInOrderUnderALeaderOfEitherRelease() throws Exception {
         startMixedCluster("{ g1: [n1, n3] }");

@@ -94,7 +94,7 @@ final class ReleasedJsonIT {
         output.recordJson(
                 "explain put note a", "explain append note b", "explain get note", "log g1 --contents", "timeline");
         output.recordJson("backup DIR/backup", "restore --missing DIR/backup", "cluster verify");
-        output.recordJson("backup DIR/partial --partial", "snapshot g1");
+        output.recordJson("restore --check DIR/backup", "backup DIR/partial --partial", "snapshot g1");
         output.recordCsvColumns("cluster verify");
         output.recordJson("slow 2", "mend --wait 120s");
         recordCheckCommandOutput(output);

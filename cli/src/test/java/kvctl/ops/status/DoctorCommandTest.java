@@ -296,7 +296,7 @@ final class DoctorCommandTest {
     void oneNodeWithNewerDataPreventsARollback() {
         assertThat(runChecks())
                 .extracting(finding -> finding.text().toString())
-                .contains("Release 11 can read the data.");
+                .contains("Release 12 can read the data.");
         dataVersion = Hello.OLDEST_VERSION + 1;
         assertThat(runChecks())
                 .extracting(finding -> finding.text().toString())

@@ -169,7 +169,7 @@ public record DesiredMembership(
             out.varint(nodeId);
             out.u64(incarnation);
         });
-        // The remaining fields are written only if they are needed, because release 11 rejects additional bytes.
+        // The remaining fields are written only if they are needed, so that old log entries replay to the same rows.
         boolean hasMore = !migrations.equals(MigrationAmendment.NONE) || clusterVersion > 0;
         if (hasMore || hasZones()) {
             addedNodes.values().forEach(node -> out.string(node.zone()));

@@ -3,8 +3,8 @@ package kvctl.node.core;
 import kvctl.node.control.ControlMessage.ClusterVersionRequest;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
-import kvctl.protocol.Feature;
 import kvctl.protocol.Hello;
+import kvctl.protocol.RefusalFact;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
 import kvctl.protocol.ShardMap;
@@ -44,27 +44,29 @@ final class ClusterVersionGate {
     }
 
     /**
-     * Returns null if the feature's entries may be proposed, or else a rejection. If all nodes support them, it asks the
+     * Returns null if the entries of a protocol version may be proposed, or else a rejection. If all nodes support them, it asks the
      * controller to store that, and the rejection makes the client retry.
      */
     @Nullable
-    Refused check(Feature feature) {
-        if (feature.isSupportedBy(dataVersion.get())) {
+    Refused check(int needed) {
+        if (needed <= dataVersion.get()) {
             return null;
         }
         for (ShardMap.Node node : groups.latestMap().nodes()) {
             int version = transport.protocolVersionOf(node.nodeId());
             if (version == 0) {
-                return Feature.refuseUnknownSupport(node.name());
-            } else if (!feature.isSupportedBy(version)) {
-                return Feature.refuseUnsupported(node.name());
+                return RefusalFact.UNSUPPORTED_FEATURE.refuse(node.name()
+                        + " is unreachable, and may run an older release of kvctl, which can't do this. Start it with"
+                        + " this release, or remove it.");
+            } else if (version < needed) {
+                return Hello.refuseOlderNode(node.name());
             }
         }
         for (int nodeId : groups.latestMap().group(ShardMap.CONTROLLER).nodeIds()) {
             if (nodeId == groups.replicaManager().localNode().id()) {
-                store(feature.version());
+                store(needed);
             } else {
-                transport.send(nodeId, new ClusterVersionRequest(feature.version()));
+                transport.send(nodeId, new ClusterVersionRequest(needed));
             }
         }
         return new Refused(Code.BUSY, "The controller has yet to record that all nodes are upgraded.", 0);

@@ -6,7 +6,6 @@ import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Freshness.Level;
 import kvctl.protocol.RefusalFact;
-import kvctl.protocol.RefusalText;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
@@ -110,7 +109,7 @@ final class ConsistencyLevelHandler {
         long version = machine.shardVersion(shardId);
         long minVersion = effectiveReadConsistency(callback.pending()).minVersion();
         if (callback.relaxedLevel() == Level.STALE && version < minVersion) {
-            String message = ("%s has shard %d" + RefusalText.ONLY_AT_VERSION + "%d, but version %d was requested.")
+            String message = "%s has shard %d only at version %d, but version %d was requested."
                     .formatted(replicaManager.localNode().name(), shardId, version, minVersion);
             return RefusalFact.BEHIND_SESSION.refuse(message);
         }

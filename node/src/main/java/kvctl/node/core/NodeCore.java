@@ -228,6 +228,11 @@ public final class NodeCore {
         return dataVersion.get();
     }
 
+    /** Returns null if log entries of a protocol version may be proposed, and otherwise the rejection of such a write. */
+    public Response.@Nullable Refused checkVersion(int version) {
+        return versionGate.check(version);
+    }
+
     private long newEntryBytesInFlightTo(int peerId) {
         return raft.newEntryBytesInFlightTo(peerId, replicaManager.nowMs());
     }

@@ -26,7 +26,6 @@ import kvctl.node.migration.ShardMigrator;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Configuration;
-import kvctl.protocol.Hello;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.ElectionTimeoutSource;
 import kvctl.raft.Members;
@@ -51,7 +50,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
 
     /**
      * The node metadata key that records that the cluster was bootstrapped with this disk. It takes precedence over
-     * {@link #EMPTY_DISK_KEY}. Its value is the protocol version at bootstrap, which only release 11 reads.
+     * {@link #EMPTY_DISK_KEY}. Its value is not used.
      */
     private static final String BOOTSTRAPPED_KEY = "founded";
 
@@ -478,7 +477,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         if (isBootstrapMember || self.added() || !hasHandshakedWithAll) {
             return false;
         }
-        storage.nodeMetadata().put(BOOTSTRAPPED_KEY, new byte[] {Hello.VERSION});
+        storage.nodeMetadata().put(BOOTSTRAPPED_KEY, new byte[] {1});
         isBootstrapMember = true;
         return true;
     }

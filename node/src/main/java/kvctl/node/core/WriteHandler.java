@@ -16,7 +16,6 @@ import kvctl.node.kv.command.WriteCommand;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Ack;
-import kvctl.protocol.Feature;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
 import kvctl.protocol.RefusalFact;
@@ -92,15 +91,19 @@ final class WriteHandler implements RequestCallback.Handler {
         batcher.proposeQueued();
     }
 
-    /** Passes a write to admission control, unless it is going to be rejected because this node does not lead. */
+    /** Passes a write to admission control, unless this node does not lead, or not every node could apply it. */
     void submit(PendingRequest pending) {
         Request request = pending.request();
         int shardId = shardIdOfWrite(request);
         int groupId =
                 shardId >= 0 && shardId < groups.shardCount() ? groups.groupIdForShard(shardId) : ShardMap.NO_GROUP;
         KvStateMachine machine = groups.stateMachine(groupId);
-        if (machine == null || !leaders.isLeader(groupId)) {
+        boolean isLeader = machine != null && leaders.isLeader(groupId);
+        Refused unsupported = isLeader ? versionGate.check(request.leastVersion()) : null;
+        if (!isLeader) {
             handleAdmittedWrite(pending, 0);
+        } else if (unsupported != null) {
+            pending.respond(unsupported);
         } else {
             long readBytes = request instanceof Request.PutMany puts
                     ? new OrderedPuts(puts, groups.shardCount()).estimateReadBytes(machine)
@@ -267,10 +270,6 @@ final class WriteHandler implements RequestCallback.Handler {
                 : shardNotServedRejection(groupId, shardId);
     }
 
-    private @Nullable Refused checkVersion(int groupId, Feature feature) {
-        return leaders.isLeader(groupId) ? versionGate.check(feature) : leaders.notLeaderRejection(groupId);
-    }
-
     private Refused shardNotServedRejection(int groupId, int shardId) {
         return new Refused(
                 Code.WRONG_GROUP,
@@ -284,9 +283,6 @@ final class WriteHandler implements RequestCallback.Handler {
         boolean hasTtls = Response.Row.anyEnds(restore.rows());
         boolean isAbsolute = AbsoluteExpiry.isUsedBy(restore.rows());
         Refused rejection = checkWritable(groupId, restore.shardId(), false);
-        if (rejection == null && isAbsolute) {
-            rejection = checkVersion(groupId, Feature.ABSOLUTE_EXPIRY);
-        }
         if (rejection != null) {
             pending.respond(rejection);
         } else if (hasTtls) {
@@ -308,9 +304,6 @@ final class WriteHandler implements RequestCallback.Handler {
         int shardId = restore.shardId();
         int groupId = shardId < groups.shardCount() ? groups.groupIdForShard(shardId) : ShardMap.NO_GROUP;
         Refused rejection = checkWritable(groupId, shardId, false);
-        if (rejection == null) {
-            rejection = checkVersion(groupId, Feature.SESSION_BACKUPS);
-        }
         if (rejection == null) {
             propose(pending, groupId, () -> {
                 byte[] command = new RestoreSessionsCommand(shardId, restore.saved()).encode();
@@ -342,9 +335,6 @@ final class WriteHandler implements RequestCallback.Handler {
         int groupId = groups.groupIdForShard(shardId);
         boolean onlyDeletes = txn.writes().stream().allMatch(write -> write.action() == Txn.Action.DELETE);
         Refused rejection = checkWritable(groupId, shardId, onlyDeletes);
-        if (rejection == null && AbsoluteExpiry.isUsedBy(txn)) {
-            rejection = checkVersion(groupId, Feature.ABSOLUTE_EXPIRY);
-        }
         if (rejection == null && txn.hasAbsentSinceCondition()) {
             rejection = checkAbsentSince(groupId, shardId, transact);
         }

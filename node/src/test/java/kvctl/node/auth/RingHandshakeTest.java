@@ -28,20 +28,20 @@ final class RingHandshakeTest {
 
     @ParameterizedTest
     @EnumSource(Hello.Role.class)
-    void releaseBefore11IsRefusedWithTheUpgradeStep(Hello.Role role) {
+    void releaseBefore12IsRefusedWithTheUpgradeStep(Hello.Role role) {
         Hello old = new Hello(role, "demo", 2, "n2", 5, 1, OLD_VERSION, 0, "", "", 0);
         assertThat(node(BALANCED, 1).validateHello(old, true).message())
-                .contains("before release 11", "stopping all nodes");
+                .contains("before release 12", "stopping all nodes");
     }
 
     @Test
-    void helloStatesTheMinimumVersionsThatRelease11Expects() {
+    void helloStatesTheMinimumVersionsThatReleasedNodesExpect() {
         assertThat(helloFromN2(BALANCED).minVersion()).isEqualTo(1);
         assertThat(helloFromN2(RING).minVersion()).isEqualTo(7);
     }
 
     @Test
-    void release11IsRefusedAsAPeerOnceTheDataNeedsALaterVersion() {
+    void oldestReleaseIsRefusedAsAPeerOnceTheDataNeedsALaterVersion() {
         NodeIdentity n1 = node(BALANCED, 1);
         Hello peer = new Hello(
                 Hello.Role.PEER,
@@ -50,25 +50,26 @@ final class RingHandshakeTest {
                 "n2",
                 5,
                 1,
-                15,
+                Hello.OLDEST_VERSION,
                 0,
                 "",
                 helloFromN2(BALANCED).layout(),
                 0);
-        HelloReply reply = new HelloReply.Accepted(15, "demo", 2, "n2", 5, null, 0);
+        HelloReply reply = new HelloReply.Accepted(Hello.OLDEST_VERSION, "demo", 2, "n2", 5, null, 0);
         assertThat(n1.validateHello(peer, true)).isNull();
         assertThat(n1.validateHelloReply(reply, BALANCED.node(2))).isNull();
 
-        n1.knownPeers().requireVersion(16);
+        n1.knownPeers().requireVersion(Hello.OLDEST_VERSION + 1);
 
         assertThat(n1.validateHello(peer, true).message()).contains("start it with the newer release");
         assertThat(n1.validateHelloReply(reply, BALANCED.node(2))).contains("start it with the newer release");
-        assertThat(n1.validateHello(new Hello(Hello.Role.CLIENT, "", 0, "c", 0, 1, 15, 0, "", "", 0), true))
+        assertThat(n1.validateHello(
+                        new Hello(Hello.Role.CLIENT, "", 0, "c", 0, 1, Hello.OLDEST_VERSION, 0, "", "", 0), true))
                 .isNull();
     }
 
     @Test
-    void nodeDoesNotConnectToAReleaseBefore11() {
+    void nodeDoesNotConnectToAReleaseBefore12() {
         HelloReply old = new HelloReply.Accepted(OLD_VERSION, "demo", 1, "n1", 5, null, 0);
         assertThat(node(BALANCED, 2).validateHelloReply(old, BALANCED.node(1)))
                 .isEqualTo(Hello.describeTooOld("n1", OLD_VERSION));

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import java.util.function.UnaryOperator;
-import kvctl.protocol.Hello;
 import kvctl.protocol.RefusalFact;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -19,7 +18,7 @@ final class AbsentSinceTest {
     private static final Response REJECTED =
             RefusalFact.KEY_MAY_HAVE_EXISTED.refuse("A watched key may have been created, so nothing was written.");
 
-    private final SingleNodeFixture node = new SingleNodeFixture(1, UnaryOperator.identity(), Hello.OLDEST_VERSION);
+    private final SingleNodeFixture node = new SingleNodeFixture(1, UnaryOperator.identity());
     private long nextSeq = 1;
 
     private Request.WriteId nextId() {
@@ -73,7 +72,6 @@ final class AbsentSinceTest {
         assertThat(node.send(put(OTHER_KEY), delete(OTHER_KEY), delete(KEY), exec)
                         .getLast())
                 .isInstanceOf(Response.Committed.class);
-        assertThat(node.core().dataVersion()).isEqualTo(Hello.OLDEST_VERSION);
     }
 
     @Test

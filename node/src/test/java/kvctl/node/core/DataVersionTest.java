@@ -27,7 +27,7 @@ final class DataVersionTest {
 
     @Test
     void dataOfAnEarlierReleaseGetsTheOldestSupportedVersionAtStartup() {
-        SingleNodeFixture node = new SingleNodeFixture(1, UnaryOperator.identity(), Hello.OLDEST_VERSION);
+        SingleNodeFixture node = new SingleNodeFixture(1, UnaryOperator.identity());
         storeVersion(node.storage(), 7);
         node.crashAndRestart();
 

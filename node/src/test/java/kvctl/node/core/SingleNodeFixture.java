@@ -12,7 +12,6 @@ import kvctl.node.memory.CoreLimits;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.JvmMemory;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.Hello;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.raft.Message;
@@ -27,19 +26,12 @@ final class SingleNodeFixture {
     private final MemoryDisk disk = new MemoryDisk();
     private final Topology topology;
     private final UnaryOperator<CoreLimits> limits;
-    private int peerVersion;
     private Storage storage;
     private NodeCore core;
     private long nowMs;
 
     /** Starts the node with the limits that {@code limits} derives from the default ones. */
     SingleNodeFixture(int shards, UnaryOperator<CoreLimits> limits) {
-        this(shards, limits, Hello.VERSION);
-    }
-
-    /** Starts the node of a cluster whose nodes have the given protocol version. */
-    SingleNodeFixture(int shards, UnaryOperator<CoreLimits> limits, int peerVersion) {
-        this.peerVersion = peerVersion;
         this.topology =
                 Topology.parse("t", "cluster: test\nshards: " + shards + "\nnodes: { n1: }\ngroups: { g1: [n1] }");
         this.limits = limits;
@@ -75,11 +67,6 @@ final class SingleNodeFixture {
         return disk;
     }
 
-    /** Sets the newest protocol version that all other nodes are known to support. */
-    void setPeerVersion(int version) {
-        peerVersion = version;
-    }
-
     void crashAndRestart() {
         disk.crash(0);
         startNode();
@@ -92,11 +79,6 @@ final class SingleNodeFixture {
 
             @Override
             public void send(int to, ControlMessage message) {}
-
-            @Override
-            public int protocolVersionOf(int nodeId) {
-                return peerVersion;
-            }
         };
         MemoryBudget memory = new MemoryBudget(JvmMemory.DEFAULT_HEAP_BYTES);
         storage = Storage.openSimulated(disk, new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);

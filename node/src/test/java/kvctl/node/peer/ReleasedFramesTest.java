@@ -15,11 +15,10 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
 import kvctl.protocol.ProtocolException;
-import kvctl.protocol.Response;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks that frames of every kind, as release 11 (protocol version 15) encodes them, still decode to the
+ * Checks that frames of every kind, as release 12 (protocol version 16) encodes them, still decode to the
  * same fields and encode to the same bytes. Each heading in {@code released-frames.txt} is a frame in hexadecimal.
  */
 final class ReleasedFramesTest {
@@ -32,10 +31,7 @@ final class ReleasedFramesTest {
         for (String hex : frames.releasedNamesBySection().keySet()) {
             BytesWriter encoded = new BytesWriter();
             Object decoded = decodeAndEncode(HEX.parseHex(hex), encoded);
-            // Release 11 has four encodings of a status, and this build uses only the most general one.
-            if (!(decoded instanceof Frame.Answer answer && answer.response() instanceof Response.StatusReply)) {
-                assertThat(HEX.formatHex(encoded.toBytes())).as("%s", decoded).isEqualTo(hex);
-            }
+            assertThat(HEX.formatHex(encoded.toBytes())).as("%s", decoded).isEqualTo(hex);
             List<String> fields = new ArrayList<>();
             collectFields("", decoded, fields);
             frames.recordNamesInCurrentBuild(hex, fields);

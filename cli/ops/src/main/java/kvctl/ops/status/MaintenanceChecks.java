@@ -135,7 +135,7 @@ record MaintenanceChecks(DoctorReport report, LocalDiagnostics local, Map<String
         boolean isTooNew =
                 samples.values().stream().anyMatch(sample -> sample.hostHealth().dataVersion() > Hello.OLDEST_VERSION);
         report.addOkResultIfHealthReportsPass(
-                isTooNew ? "The data needs a later release than 11." : "Release 11 can read the data.");
+                isTooNew ? "The data needs a later release than 12." : "Release 12 can read the data.");
     }
 
     void checkBackupAge() {

@@ -1,44 +1,41 @@
 package kvctl.node.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
 import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Hello;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.Request;
-import kvctl.protocol.Txn;
+import kvctl.protocol.Response;
 import kvctl.sim.Simulation;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests what a cluster can do while a node is down, and the other nodes have restarted without meeting it. */
 @Tag("ci")
 class ClusterVersionScenarioTest {
     private static final long TIMEOUT_MS = 20_000;
     private static final int UNKNOWN_VERSION = 0;
+    private static final int NEXT_VERSION = Hello.VERSION + 1;
     private static final byte[] KEY = {1};
 
     private SimKvCluster cluster;
     private KvClient client;
 
-    /** Creates a cluster with one protocol version, and upgrades it. Its node n4 has no replica of the controller. */
-    private void createCluster(int version) {
+    /** Creates a cluster, and upgrades it to the next protocol version. Its node n4 has no replica of the controller. */
+    private void createCluster() {
         String yaml = "nodes: 4\nshards: 1\ncontroller: [n1, n2, n3]\ngroups: {g1: [n2, n3, n4]}\n";
         cluster = new SimKvCluster(new Simulation(1), Topology.parse("sim", yaml), false);
-        cluster.nodeIds().forEach(id -> setVersion(id, version));
         client = cluster.startAllNodes()
                 .withClientTimeout(TIMEOUT_MS)
                 .newClient()
                 .kv();
         cluster.await(client.putAsync(KEY, KEY), TIMEOUT_MS);
-        cluster.nodeIds().forEach(id -> setVersion(id, Hello.VERSION));
+        cluster.nodeIds().forEach(id -> setVersion(id, NEXT_VERSION));
     }
 
     private void setVersion(int nodeId, int version) {
@@ -52,9 +49,15 @@ class ClusterVersionScenarioTest {
         cluster.await(client.getAsync(KEY), TIMEOUT_MS);
     }
 
-    private void putWithAbsoluteExpiry() {
-        Txn txn = Txn.of(Txn.Write.put(KEY, KEY, AbsoluteExpiry.encode(1_800_000_000_000L)));
-        cluster.await(client.txnAsync(txn, null), TIMEOUT_MS);
+    /** Returns the answer of the leader's gate to a write that needs the next version. */
+    private Response.@Nullable Refused checkGate() {
+        return cluster.server(cluster.leaderId(1)).core().checkVersion(NEXT_VERSION);
+    }
+
+    private void openGate() {
+        assertThat(checkGate().code()).isEqualTo(Response.Code.BUSY);
+        cluster.await("the open gate", () -> checkGate() == null, TIMEOUT_MS);
+        assertThat(dataVersions()).containsOnly(NEXT_VERSION);
     }
 
     private long lastLogIndex() {
@@ -68,10 +71,9 @@ class ClusterVersionScenarioTest {
                 .toList();
     }
 
-    @ParameterizedTest
-    @ValueSource(ints = {Hello.OLDEST_VERSION, Hello.VERSION})
-    void putsAreBatchedWhileANodeIsDown(int versionAtCreation) {
-        createCluster(versionAtCreation);
+    @Test
+    void putsAreBatchedWhileANodeIsDown() {
+        createCluster();
         restartAllButN3();
         long before = lastLogIndex();
 
@@ -83,10 +85,9 @@ class ClusterVersionScenarioTest {
         assertThat(lastLogIndex() - before).isLessThan(150);
     }
 
-    @ParameterizedTest
-    @ValueSource(ints = {Hello.OLDEST_VERSION, Hello.VERSION})
-    void migrationsPauseAtAPhaseWhileANodeIsDown(int versionAtCreation) {
-        createCluster(versionAtCreation);
+    @Test
+    void migrationsPauseAtAPhaseWhileANodeIsDown() {
+        createCluster();
         restartAllButN3();
 
         Request.SetMigrationSettings pause = new Request.SetMigrationSettings(false, -1, MigrationPhase.COPY, -1);
@@ -97,43 +98,44 @@ class ClusterVersionScenarioTest {
 
     @Test
     void gateOfANewClusterIsOpenFromTheStart() {
-        createCluster(Hello.VERSION);
+        createCluster();
         assertThat(dataVersions()).containsOnly(Hello.VERSION);
         restartAllButN3();
 
-        putWithAbsoluteExpiry();
+        assertThat(cluster.server(cluster.leaderId(1)).core().checkVersion(Hello.VERSION))
+                .isNull();
     }
 
     @Test
     void gateOfAnUpgradedClusterOpensOnFirstUseAndStaysOpen() {
-        createCluster(Hello.OLDEST_VERSION);
-        assertThat(dataVersions()).as("a rollback is possible").containsOnly(Hello.OLDEST_VERSION);
+        createCluster();
+        assertThat(dataVersions()).as("a rollback is possible").containsOnly(Hello.VERSION);
 
-        putWithAbsoluteExpiry();
-        assertThat(dataVersions()).containsOnly(Hello.VERSION);
+        openGate();
         restartAllButN3();
 
-        putWithAbsoluteExpiry();
+        assertThat(checkGate()).isNull();
     }
 
     @Test
     void gateOfAnUpgradedClusterStaysClosedWhileANodeMayBeOlder() {
-        createCluster(Hello.OLDEST_VERSION);
+        createCluster();
         restartAllButN3();
-        assertThatThrownBy(this::putWithAbsoluteExpiry).hasMessageContaining("n3 is unreachable");
+        assertThat(checkGate().message()).contains("n3 is unreachable");
 
-        setVersion(3, Hello.OLDEST_VERSION);
+        setVersion(3, Hello.VERSION);
         cluster.startNode(3);
-        assertThatThrownBy(this::putWithAbsoluteExpiry).hasMessageContaining("n3 runs an older release");
-        assertThat(dataVersions()).containsOnly(Hello.OLDEST_VERSION);
+        assertThat(checkGate().message()).contains("n3 runs an older release");
+        assertThat(dataVersions()).containsOnly(Hello.VERSION);
     }
 
     @Test
     void nodeWithANewDiskLearnsThatTheGateIsOpen() {
-        createCluster(Hello.VERSION);
+        createCluster();
+        openGate();
         cluster.server(4).crashAndWipeDisk();
         cluster.startNode(4);
 
-        cluster.await("the version", () -> cluster.server(4).core().dataVersion() == Hello.VERSION, TIMEOUT_MS);
+        cluster.await("the version", () -> cluster.server(4).core().dataVersion() == NEXT_VERSION, TIMEOUT_MS);
     }
 }

@@ -280,8 +280,8 @@ public final class OptimisticTxn {
      */
     void put(byte[] key, byte[] value, long ttlMs) {
         if (ttlMs == Txn.KEEP_TTL && !canSkipReadingKey(key)) {
-            // Force a read of the key's TTL: a key that is known to have no TTL can be written with a CAS, which nodes
-            // of older releases also support.
+            // Force a read of the key's TTL: a key that is known to have no TTL can be written with a CAS, which is
+            // cheaper than a transaction.
             ttlMs(key);
         }
         chargeCpuBudget(value.length);

@@ -16,7 +16,6 @@ import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.node.gateway.Gateway;
 import kvctl.node.memory.MemoryReservation;
-import kvctl.protocol.AbsoluteExpiry;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Limits;
 import kvctl.protocol.RefusalFact;
@@ -54,9 +53,6 @@ public final class OptimisticTxnRunner {
 
     private Function<OptimisticTxn, Reply> work;
     private boolean maySpeculate = true;
-    /** True once a node of an older release has prevented a request of protocol version 16. */
-    private boolean hasOlderNodes;
-
     private boolean holdsKeyLock;
     private int conflicts;
     private int fetchedBytes;
@@ -155,7 +151,7 @@ public final class OptimisticTxnRunner {
                 });
     }
 
-    /** Reads a key with its absolute expiry time, or with the remaining TTL if its leader runs an older release. */
+    /** Reads a key with its absolute expiry time. */
     private static CompletableFuture<OptimisticTxn.FetchedKey> fetch(KvClient reader, byte[] key) {
         return reader.admin()
                 .getManyAsync(new Request.GetMany(List.of(key), true))
@@ -163,10 +159,7 @@ public final class OptimisticTxnRunner {
                         .rows().stream()
                                 .map(row -> new OptimisticTxn.FetchedKey(row.value(), row.version(), row.ttlMs()))
                                 .findFirst()
-                                .orElse(new OptimisticTxn.FetchedKey(null, 0, 0)))
-                .exceptionallyCompose(thrown -> KvClient.failure(thrown).isUnsupported()
-                        ? reader.getAsync(key).thenApply(OptimisticTxnRunner::toFetchedKey)
-                        : CompletableFuture.failedFuture(thrown));
+                                .orElse(new OptimisticTxn.FetchedKey(null, 0, 0)));
     }
 
     /** Runs a single-key read command whose reply needs the key's absolute expiry time. */
@@ -191,7 +184,7 @@ public final class OptimisticTxnRunner {
     }
 
     private CompletableFuture<Reply> commit(OptimisticTxn attempt, Reply reply) {
-        Txn txn = hasOlderNodes ? toOlderProtocol(attempt.buildTxn()) : attempt.buildTxn();
+        Txn txn = attempt.buildTxn();
         // A short command can produce a 4 MiB value, so reserve memory for that value as if the client had sent it
         // (HAZARDS A1).
         long growthBytes = txn.bytes() - requestBytes;
@@ -243,7 +236,7 @@ public final class OptimisticTxnRunner {
 
     /**
      * Retries without speculation if the shard rejected an increment, because an attempt that reads its keys can
-     * identify the failing one. Retries in the older form if a node requires that, and propagates other failures.
+     * identify the failing one. Propagates other failures.
      */
     private CompletableFuture<Reply> handleCommitFailure(KvException failure) {
         boolean isIncrementRejected =
@@ -252,29 +245,8 @@ public final class OptimisticTxnRunner {
             return completedFuture(Reply.WATCHED_KEY_CHANGED);
         } else if (isIncrementRejected && maySpeculate) {
             return retryWithoutSpeculation();
-        } else if (failure.isUnsupported() && !hasOlderNodes) {
-            hasOlderNodes = true;
-            return runAttempt();
         }
         return CompletableFuture.failedFuture(failure);
-    }
-
-    /** Returns the transaction that an older release would send, so that commands work during a rolling upgrade. */
-    private static Txn toOlderProtocol(Txn txn) {
-        long nowMs = System.currentTimeMillis();
-        List<Txn.Condition> conditions = txn.withoutAbsentSinceConditions().conditions().stream()
-                .map(each -> AbsoluteExpiry.isUsedBy(each)
-                        ? new Txn.Condition(
-                                each.test(), each.key(), AbsoluteExpiry.toTtlMs(each.number(), nowMs), each.value())
-                        : each)
-                .toList();
-        List<Txn.Write> writes = txn.writes().stream()
-                .map(each -> AbsoluteExpiry.isUsedBy(each)
-                        ? new Txn.Write(
-                                each.action(), each.key(), each.value(), AbsoluteExpiry.toTtlMs(each.number(), nowMs))
-                        : each)
-                .toList();
-        return new Txn(conditions, writes);
     }
 
     private CompletableFuture<Reply> retryWithoutSpeculation() {
