@@ -48,6 +48,7 @@ final class WriteHandler implements RequestCallback.Handler {
     private final SessionEvictionScheduler evictions;
     private final PutBatcher batcher;
     private final AdmissionController admission;
+    private final PendingExpiries pendingExpiries = new PendingExpiries();
 
     /** The number of proposed restores of sessions, which may expire the session of any later write (HAZARDS E15). */
     private int pendingSessionRestores;
@@ -156,6 +157,9 @@ final class WriteHandler implements RequestCallback.Handler {
         int shardId = Shards.forKey(write.key(), groups.shardCount());
         int groupId = groups.groupIdForShard(shardId);
         Refused rejection = checkWritable(groupId, shardId, write.op() == Op.DELETE);
+        if (rejection == null && write.op() != Op.PUT) {
+            rejection = checkExpiryIsKnown(groupId, shardId, List.of(write.key()));
+        }
         if (rejection != null) {
             pending.respond(rejection);
             return;
@@ -270,6 +274,17 @@ final class WriteHandler implements RequestCallback.Handler {
                 : shardNotServedRejection(groupId, shardId);
     }
 
+    /**
+     * Returns a rejection unless this node can tell from its applied state whether the keys have expired. A write that
+     * depends on a key's value would otherwise see the key after its expiry time (HAZARDS T8).
+     */
+    private @Nullable Refused checkExpiryIsKnown(int groupId, int shardId, List<byte[]> keys) {
+        Refused rejection = checkEstablishedLeader(groupId);
+        return rejection == null && pendingExpiries.isAnyDue(keys, () -> issueWallClock(groupId, shardId, true))
+                ? new Refused(Code.BUSY, "An earlier write to the key has not been committed yet.", 0)
+                : rejection;
+    }
+
     private Refused shardNotServedRejection(int groupId, int shardId) {
         return new Refused(
                 Code.WRONG_GROUP,
@@ -318,6 +333,8 @@ final class WriteHandler implements RequestCallback.Handler {
     private void onProposalFinished(RequestCallback callback) {
         if (callback.pending().request() instanceof Request.RestoreSessions) {
             pendingSessionRestores--;
+        } else if (callback.pending().request() instanceof Request.Transact transact) {
+            pendingExpiries.remove(transact.txn());
         }
     }
 
@@ -335,6 +352,9 @@ final class WriteHandler implements RequestCallback.Handler {
         int groupId = groups.groupIdForShard(shardId);
         boolean onlyDeletes = txn.writes().stream().allMatch(write -> write.action() == Txn.Action.DELETE);
         Refused rejection = checkWritable(groupId, shardId, onlyDeletes);
+        if (rejection == null) {
+            rejection = checkExpiryIsKnown(groupId, shardId, txn.keys());
+        }
         if (rejection == null && txn.hasAbsentSinceCondition()) {
             rejection = checkAbsentSince(groupId, shardId, transact);
         }
@@ -343,6 +363,7 @@ final class WriteHandler implements RequestCallback.Handler {
             proposeWithTimestamp(pending, groupId, shardId, stampMs -> {
                 long wallClockMs = issueWallClock(groupId, shardId, AbsoluteExpiry.isUsedBy(txn));
                 byte[] command = new TxnCommand(shardId, transact.tag(), stampMs, wallClockMs, logged).encode();
+                pendingExpiries.add(txn, wallClockMs);
                 return upgradeShardIfNeeded(groupId, shardId, command);
             });
         } else {
@@ -356,12 +377,9 @@ final class WriteHandler implements RequestCallback.Handler {
 
     /**
      * Returns a rejection unless the transaction's {@link Txn.Test#ABSENT_SINCE} conditions hold at the end of the log.
-     * A node that is not an established leader passes this check, because {@link #proposeWithTimestamp} rejects it.
+     * This node must be an established leader.
      */
     private @Nullable Refused checkAbsentSince(int groupId, int shardId, Request.Transact transact) {
-        if (!raft.isLeaderWithNoopApplied(groupId)) {
-            return null;
-        }
         KvStateMachine machine = groups.stateMachine(groupId);
         int unappliedCount = (int) (raft.replicaStatus(groupId).lastLogIndex() - machine.lastApplied());
         List<Entry> backlog = unappliedCount == 0 ? List.of() : raft.logTail(groupId, unappliedCount);
