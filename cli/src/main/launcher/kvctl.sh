@@ -124,10 +124,11 @@ _kv_tty=
 [ -t 1 ] && _kv_tty=${_kv_tty}1
 [ -t 2 ] && _kv_tty=${_kv_tty}2
 [ -p /dev/fd/1 ] && _kv_tty=${_kv_tty}p
-# Shells set COLUMNS but do not export it, so query the terminal width.
-if [ -t 1 ] && [ -z "${COLUMNS:-}" ] && { _kv_size=$(stty size </dev/tty); } 2>/dev/null; then
+# Shells set COLUMNS and LINES but do not export them, so query the terminal size.
+if [ -t 1 ] && { _kv_size=$(stty size </dev/tty); } 2>/dev/null; then
   save_variable COLUMNS
-  export COLUMNS="${_kv_size#* }"
+  save_variable LINES
+  export COLUMNS="${COLUMNS:-${_kv_size#* }}" LINES="${LINES:-${_kv_size% *}}"
 fi
 
 # Most commands are short-lived, so optimize for startup time and a small heap. CPU-intensive commands get the full JIT
