@@ -58,6 +58,7 @@ public final class Nemesis implements AutoCloseable {
     private final CountDownLatch stopRequested = new CountDownLatch(1);
     private final Thread thread;
     private final SignalDispatcher.Registration healOnSignal;
+    private final Set<NemesisSchedule.FaultType> injectedTypes = ConcurrentHashMap.newKeySet();
     private final Set<NemesisSchedule.FaultType> completedTypes = ConcurrentHashMap.newKeySet();
     private final Map<NemesisSchedule.FaultType, Text> lastErrors = new ConcurrentHashMap<>();
     private long startNs;
@@ -145,6 +146,7 @@ public final class Nemesis implements AutoCloseable {
             long injectedNs = System.nanoTime();
             injected = problem == null;
             if (injected) {
+                injectedTypes.add(fault.kind());
                 logger.accept(command);
                 countInjection();
             } else {
@@ -238,8 +240,9 @@ public final class Nemesis implements AutoCloseable {
     /** Returns the same description, with the caller's advice for a run that was too short. */
     @Nullable
     public Text describeOmittedTypes(String advice) {
-        List<NemesisSchedule.FaultType> omitted =
-                schedule.requestedTypes().stream().filter(type -> !hasRun(type)).toList();
+        List<NemesisSchedule.FaultType> omitted = schedule.requestedTypes().stream()
+                .filter(type -> !injectedTypes.contains(type))
+                .toList();
         if (omitted.isEmpty()) {
             return null;
         }
