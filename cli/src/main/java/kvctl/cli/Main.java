@@ -6,6 +6,7 @@ import java.util.concurrent.Callable;
 import kvctl.cli.command.data.GetCommand;
 import kvctl.cli.command.data.IncrCommand;
 import kvctl.cli.command.node.NodeRunCommand;
+import kvctl.cli.core.shell.ExternalPager;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WritePrinter;
 import kvctl.cluster.platform.Platform;
@@ -105,6 +106,7 @@ public final class Main {
         if (console.ownsProcessStreams() && !isNodeRun) {
             SignalDispatcher.install(shell);
             console.setIn(new CancellableInputStream(shell, console.in()));
+            console.setPager(new ExternalPager(shell));
         } else if (console.ownsProcessStreams()) {
             Platform.CURRENT.acceptTerminationRequests();
         }

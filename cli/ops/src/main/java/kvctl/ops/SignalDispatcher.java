@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
@@ -51,6 +52,8 @@ public final class SignalDispatcher implements SignalHandler {
         STOP,
         /** The process has begun to terminate. The action cleans up background work, which no cancellation reaches. */
         TERMINATE,
+        /** The process has cleaned up, or was told not to. The action waits for a child process, with no time limit. */
+        AWAIT_CHILD,
         /** The process is about to end although its command has not finished. The action must be quick. */
         ABORT
     }
@@ -63,8 +66,8 @@ public final class SignalDispatcher implements SignalHandler {
 
     private static final Map<Runnable, Event> ACTIONS = new ConcurrentHashMap<>();
     private static final Map<Integer, Signal> SIGNALS_BY_EXIT_CODE = new ConcurrentHashMap<>();
+    private static final List<Predicate<String>> INTERCEPTORS = new CopyOnWriteArrayList<>();
     private static volatile @Nullable SignalDispatcher installed;
-    private static volatile @Nullable Predicate<String> interceptor;
     private static volatile boolean isCommandFinished;
 
     private final Cancellation cancellation;
@@ -107,15 +110,15 @@ public final class SignalDispatcher implements SignalHandler {
     }
 
     /**
-     * Offers each signal to a handler first. Only one handler can be registered at a time.
+     * Offers each signal to a handler first. The latest handler precedes the earlier ones.
      *
      * @param handler receives a name such as {@code TERM}, and returns true if the signal is to have no other effect
      */
     public static Registration intercept(Predicate<String> handler) {
-        interceptor = handler;
+        INTERCEPTORS.addFirst(handler);
         return () -> {
-            interceptor = null;
-            if (installed != null) {
+            INTERCEPTORS.remove(handler);
+            if (installed != null && INTERCEPTORS.isEmpty()) {
                 installed.registerHandlers(); // JLine replaces the handler of SIGINT while the REPL runs.
             }
         };
@@ -225,9 +228,10 @@ public final class SignalDispatcher implements SignalHandler {
     @Override
     public void handle(Signal signal) {
         int code = exitCodeToEndBy(signal.getName());
-        Predicate<String> handler = interceptor;
-        if (handler != null && handler.test(signal.getName())) {
-            return;
+        for (Predicate<String> handler : INTERCEPTORS) {
+            if (handler.test(signal.getName())) {
+                return;
+            }
         }
         InterruptPolicy policy = cancellation.interruptPolicy();
         if (policy == InterruptPolicy.NODE) {
@@ -294,8 +298,13 @@ public final class SignalDispatcher implements SignalHandler {
         return MonitoredOutputStream.isAnyBlockedFor(MAX_BLOCKED_OUTPUT_MS);
     }
 
-    /** Ends the process now. If the command has not finished, cleans up and reports in its place first. */
+    /** Ends the process after its child. If the command has not finished, cleans up and reports in its place first. */
     private void abort(int code) {
+        List<Thread> children = start(Event.AWAIT_CHILD);
+        if (!children.isEmpty()) {
+            join(children, Time.FOREVER_MS);
+            Poll.until(SHORT_WAIT_MS, POLL_INTERVAL_MS, () -> isCommandFinished);
+        }
         if (!isCommandFinished) {
             join(start(Event.ABORT), SHORT_WAIT_MS);
             TemporaryFiles.deleteAll();

@@ -106,6 +106,33 @@ final class ClusterRunIT {
     }
 
     @Test
+    void successWithoutOneOfTheFaultsHasNoVerdict() throws Exception {
+        String script = "until [ \"$(wc -l < \"$KVCTL_HOME/nemesis.log\")\" -ge 2 ]; do sleep 0.1; done";
+        Path artifacts = temp.resolve("artifacts");
+        String[] options = {"--nemesis=clock,disk", "--no-keep-quorum", "--every=40s", "--artifacts=" + artifacts};
+
+        CommandResult result = start(ONE_NODE, script, options).awaitExit();
+
+        assertThat(result.assertExitCode(12).err()).containsPattern("never ran: (clock|disk);");
+        assertThat(artifacts.resolve("run-1/nemesis.log")).isNotEmptyFile();
+    }
+
+    @Test
+    void descendantCanCleanUpOnRestartedNodeAfterSignal() throws Exception {
+        RunningCommand run = start(ONE_NODE, """
+                kvctl -e 'kill n1' -e 'start n1 --wait 2m'
+                sh -c 'trap "kvctl incr cleanups > result; exit" TERM; sleep 600 & echo $! > pid; wait'
+                echo not reached
+                """);
+        awaitDescendant();
+
+        Platform.CURRENT.signal(run.process().pid(), "TERM", false);
+
+        run.awaitExit().assertExitCode(143);
+        assertThat(temp.resolve("result")).hasContent("1");
+    }
+
+    @Test
     @Tag("soak")
     void badInputIsRejectedBeforeAnyNodeStarts() throws Exception {
         String file = Files.createFile(temp.resolve("file")).toString();

@@ -135,19 +135,46 @@ final class InterruptIT {
         assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
     }
 
-    @Test
-    void pipedProgramIsTerminated() throws Exception {
+    @ParameterizedTest
+    @ValueSource(strings = {"TERM", "INT"})
+    void pipedProgramIsTerminated(String signal) throws Exception {
         Files.writeString(workDir.resolve("script"), "echo x \\| touch started; sleep 600\n");
         RunningCommand script = start("", "-f script");
         awaitCondition(() -> Files.exists(workDir.resolve("started")));
         List<ProcessHandle> programs = script.process().descendants().toList();
 
-        interrupt(script, "TERM");
+        interrupt(script, signal);
 
         assertThat(programs).isNotEmpty();
         // A zombie counts as alive, but has no command.
         awaitCondition(
                 () -> programs.stream().allMatch(each -> each.info().command().isEmpty()));
+    }
+
+    @Test
+    void signalEndsPipedProcessesBeforeKvctlAndSparesDaemons() throws Exception {
+        Files.writeString(workDir.resolve("program"), """
+                (sleep 600 & echo $! >orphan)
+                setsid sh -c 'echo $$ >daemon; exec sleep 600' >/dev/null 2>&1 &
+                until [ -s daemon ]; do sleep 0.1; done
+                sh -c 'trap "sleep 1; touch cleaned; exit" TERM; touch started; sleep 600 & wait'
+                """);
+        Files.writeString(workDir.resolve("script"), "echo x \\| . ./program\n");
+        RunningCommand script = start(">/dev/null 2>&1", "-f script");
+        awaitCondition(() -> Files.exists(workDir.resolve("started")));
+
+        interrupt(script, "TERM");
+
+        boolean hasCleanedUp = Files.exists(workDir.resolve("cleaned"));
+        List<String> survivors = new ArrayList<>();
+        for (String name : List.of("orphan", "daemon")) {
+            ProcessHandle.of(Long.parseLong(
+                            Files.readString(workDir.resolve(name)).strip()))
+                    .filter(process -> process.info().command().isPresent() && process.destroy())
+                    .ifPresent(process -> survivors.add(name));
+        }
+        assertThat(survivors).containsExactly("daemon");
+        assertThat(hasCleanedUp).isTrue();
     }
 
     @Test

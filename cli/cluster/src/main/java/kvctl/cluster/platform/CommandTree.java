@@ -2,13 +2,24 @@ package kvctl.cluster.platform;
 
 import java.io.IOException;
 import java.util.Set;
+import java.util.function.LongPredicate;
 
 /**
- * The command of {@code lock} or {@code cluster run} and its descendants. They share kvctl's terminal, and are killed
- * however this JVM exits. The tree must be created just before the command starts, which is assumed to receive all later
+ * A user's command and its descendants, which share kvctl's terminal. The tree must be created just before the command starts, which is assumed to receive all later
  * group signals.
  */
 public interface CommandTree extends AutoCloseable {
+    /** What a command is to kvctl, which determines the processes that belong to its tree. */
+    enum Kind {
+        /** A program that must not outlive kvctl. It and all its descendants are killed however this JVM exits. */
+        SUPERVISED,
+        /**
+         * A line of the system shell, such as an editor. A descendant that leaves kvctl's session is a daemon or has its
+         * own window, and does not belong to the tree. Nothing is killed when this JVM exits.
+         */
+        SHELL_LINE
+    }
+
     /** Starts the command, whose environment must have the variable that the tree was created with. */
     Process start(ProcessBuilder builder) throws IOException;
 
@@ -18,7 +29,10 @@ public interface CommandTree extends AutoCloseable {
     /** Records the current descendants, so that they are still known as orphans that have cleared their environment. */
     void recordDescendants();
 
-    /** Sends a signal such as {@code TERM} to the command alone. */
+    /** Makes {@link #isAlive} and {@link #terminate} disregard the descendants with the given pids. */
+    void spare(LongPredicate pids);
+
+    /** Sends a signal such as {@code TERM} to the command alone, except that SIGINT reaches all of a shell line. */
     void signalCommand(String name);
 
     /** Sends a signal to the process group that the command leads, and returns false if it leads none. */
@@ -36,7 +50,7 @@ public interface CommandTree extends AutoCloseable {
     /** Lets the remaining descendants outlive kvctl. */
     void detach();
 
-    /** Kills the processes that are still running unless they have been detached. */
+    /** Kills the supervised processes that are still running unless they have been detached. */
     @Override
     void close();
 }

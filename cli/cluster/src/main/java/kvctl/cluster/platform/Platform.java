@@ -84,6 +84,11 @@ public interface Platform {
     /** Returns a builder that runs a line in the system shell. */
     ProcessBuilder shell(String line);
 
+    /** Returns a builder like {@link #shell}, whose exit code is that of a program that has handled Ctrl-C itself. */
+    default ProcessBuilder interactiveShell(String line) {
+        return shell(line);
+    }
+
     default String defaultEditor() {
         return "vi";
     }
@@ -112,7 +117,7 @@ public interface Platform {
     Path createKvctlScript(Path directory, Path java, Path jar) throws IOException;
 
     /** Creates the tree of a command whose environment has a variable with a unique value. */
-    CommandTree newCommandTree(String variable, String value) throws IOException;
+    CommandTree newCommandTree(CommandTree.Kind kind, String variable, String value) throws IOException;
 
     /**
      * Starts a helper process that waits for the end of its input, and then kills the nodes in a directory and deletes

@@ -1,21 +1,26 @@
 package kvctl.cluster.platform;
 
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A running command and its descendants. The command stays in kvctl's process group so that it can use the terminal.
  * Its descendants are found by their parents and, on Linux, by a variable in their environment. This class is
  * thread-safe.
  *
- * <p>A watchdog shell kills these processes when its pipe from this JVM is closed. The operating system closes that
+ * <p>A watchdog shell kills the processes of a supervised tree when its pipe from this JVM is closed. The operating system closes that
  * pipe however the JVM exits. The watchdog has its own session, so it survives SIGKILL to kvctl's process group.
  */
 final class PosixCommandTree implements CommandTree {
@@ -44,27 +49,45 @@ final class PosixCommandTree implements CommandTree {
 
     private static final long WATCHDOG_TIMEOUT_MS = 100;
 
+    /** Limits the search for new processes, because those of another user cannot be suspended. */
+    private static final int MAX_SUSPEND_ROUNDS = 10;
+
+    private final Kind kind;
     private final ProcessTable processTable;
     private final String value;
-    private final Process watchdog;
+    private final @Nullable Process watchdog;
     private final GroupSignalDetector groupSignals;
     private final PrintStream watchdogInput;
     private final Set<ProcessHandle> members = new LinkedHashSet<>();
     private volatile Process command;
     private List<ProcessId> running = List.of();
+    private LongPredicate isSpared;
 
-    /** Starts the watchdog and waits until it is ready. */
-    PosixCommandTree(String variable, String value) throws IOException {
+    PosixCommandTree(Kind kind, String variable, String value) throws IOException {
+        this.kind = kind;
         this.processTable = new ProcessTable(variable);
         this.value = value;
-        ProcessBuilder shell =
-                PosixPlatform.detachScript(WATCHDOG_SCRIPT, "kvctl-lock-watchdog", variable + "=" + value);
-        watchdog = shell.redirectError(ProcessBuilder.Redirect.DISCARD).start();
-        watchdogInput = new PrintStream(watchdog.getOutputStream(), true, StandardCharsets.US_ASCII);
+        isSpared = kind == Kind.SHELL_LINE ? processTable::isInOtherSession : pid -> false;
+        watchdog = kind == Kind.SUPERVISED ? startWatchdog(variable + "=" + value) : null;
+        watchdogInput = openInput(watchdog);
+        groupSignals = new GroupSignalDetector();
+    }
+
+    /** Starts the watchdog and waits until it is ready. */
+    private static Process startWatchdog(String environmentEntry) throws IOException {
+        Process watchdog = PosixPlatform.detachScript(WATCHDOG_SCRIPT, "kvctl-lock-watchdog", environmentEntry)
+                .redirectError(ProcessBuilder.Redirect.DISCARD)
+                .start();
         if (watchdog.getInputStream().read() < 0) {
             throw new IOException("its watchdog has exited");
         }
-        groupSignals = new GroupSignalDetector();
+        return watchdog;
+    }
+
+    /** Returns a stream that ignores errors, because a helper may have been killed. */
+    private static PrintStream openInput(@Nullable Process helper) {
+        OutputStream input = helper == null ? OutputStream.nullOutputStream() : helper.getOutputStream();
+        return new PrintStream(input, true, StandardCharsets.US_ASCII);
     }
 
     @Override
@@ -85,6 +108,12 @@ final class PosixCommandTree implements CommandTree {
     }
 
     @Override
+    public synchronized void spare(LongPredicate pids) {
+        isSpared = isSpared.or(pids);
+        updateRunning();
+    }
+
+    @Override
     public synchronized void recordDescendants() {
         members.removeIf(member -> !member.isAlive());
         processTable.addDescendants(members, value);
@@ -94,14 +123,18 @@ final class PosixCommandTree implements CommandTree {
     private void updateRunning() {
         running = members.stream()
                 .flatMap(member -> Stream.of(ProcessId.of(member)).filter(process -> member.isAlive()))
-                .filter(process -> !process.hasExited())
+                .filter(process -> !process.hasExited() && !isSpared.test(process.pid()))
                 .toList();
         watchdogInput.println(running.stream().map(ProcessId::toShellArgument).collect(Collectors.joining(" ")));
     }
 
     @Override
-    public void signalCommand(String name) {
-        sendSignal(name, command.pid());
+    public synchronized void signalCommand(String name) {
+        if (kind == Kind.SHELL_LINE && name.equals("INT")) { // A shell would only wait for its program.
+            running.forEach(process -> sendSignal(name, process.pid()));
+        } else {
+            sendSignal(name, command.pid());
+        }
     }
 
     @Override
@@ -117,7 +150,7 @@ final class PosixCommandTree implements CommandTree {
     /** Returns false also if the command belongs to another user, as with sudo. It keeps the lock until it exits. */
     private boolean sendSignal(String name, long target) {
         try {
-            if (!command.isAlive()) {
+            if (Math.abs(target) == command.pid() && !command.isAlive()) {
                 return false;
             }
             Platform.CURRENT.signal(target, name, false);
@@ -127,17 +160,34 @@ final class PosixCommandTree implements CommandTree {
         }
     }
 
+    /** Suspends the processes until all have the signal, so that none can start another one unnoticed. */
     @Override
     public synchronized void terminate() {
-        recordDescendants();
-        running.forEach(ProcessId::terminate);
+        Set<ProcessId> suspended = new HashSet<>();
+        List<PrintStream> suspenderInputs = new ArrayList<>();
+        try {
+            recordDescendants();
+            while (suspended.addAll(running) && suspenderInputs.size() < MAX_SUSPEND_ROUNDS) {
+                Process suspender = Platform.CURRENT.startSuspender(running, false);
+                suspenderInputs.add(openInput(suspender));
+                suspender.getInputStream().read();
+                recordDescendants();
+            }
+        } catch (IOException e) {
+            // No process can be started. The known ones still get the signal, and kill() finds the others.
+        } finally {
+            running.forEach(ProcessId::terminate);
+            suspenderInputs.forEach(PrintStream::close);
+        }
     }
 
     @Override
     public synchronized void kill() throws InterruptedException {
         if (isAlive()) {
             watchdogInput.close();
-            watchdog.waitFor(WATCHDOG_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+            if (watchdog != null) {
+                watchdog.waitFor(WATCHDOG_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+            }
             recordDescendants();
             running.forEach(ProcessId::kill);
         }
@@ -145,7 +195,9 @@ final class PosixCommandTree implements CommandTree {
 
     @Override
     public void detach() {
-        watchdog.toHandle().destroyForcibly();
+        if (watchdog != null) {
+            watchdog.toHandle().destroyForcibly();
+        }
     }
 
     @Override

@@ -162,6 +162,12 @@ public class PosixPlatform implements Platform {
         return new ProcessBuilder(SHELL, "-c", line);
     }
 
+    /** Like bash, ends the line only if its program has died of SIGINT. Without the trap, dash ends it in any case. */
+    @Override
+    public ProcessBuilder interactiveShell(String line) {
+        return shell("trap '[ $? -ne 130 ] || exit 130' INT; " + line);
+    }
+
     @Override
     public String quote(String value) {
         return value.matches("[A-Za-z0-9_./:=,+@-]+") ? value : "'" + value.replace("'", "'\\''") + "'";
@@ -200,8 +206,8 @@ public class PosixPlatform implements Platform {
     }
 
     @Override
-    public CommandTree newCommandTree(String variable, String value) throws IOException {
-        return new PosixCommandTree(variable, value);
+    public CommandTree newCommandTree(CommandTree.Kind kind, String variable, String value) throws IOException {
+        return new PosixCommandTree(kind, variable, value);
     }
 
     @Override

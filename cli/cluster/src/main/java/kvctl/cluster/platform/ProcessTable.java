@@ -82,6 +82,13 @@ final class ProcessTable {
         }
     }
 
+    /** Returns whether a process is known to belong to another session than this JVM. */
+    boolean isInOtherSession(long pid) {
+        Entry own = read(ProcessHandle.current().pid());
+        Entry other = read(pid);
+        return own != null && other != null && own.sessionId() != other.sessionId();
+    }
+
     synchronized List<Entry> list() {
         Map<Long, Entry> previous = System.nanoTime() - lastListingNs < MAX_CACHE_AGE_NS ? cache : Map.of();
         cache = new HashMap<>();

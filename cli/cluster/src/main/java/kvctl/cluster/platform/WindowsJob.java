@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,11 +21,21 @@ final class WindowsJob implements ProgramTree, CommandTree {
     private static final int KILLED_EXIT_CODE = 128 + 9;
     private static final int MAX_LISTED_PROCESSES = 1024;
 
+    private final Kind kind;
     private @Nullable Pointer job;
     private volatile Process root;
+    private LongPredicate isSpared = pid -> false;
+
+    WindowsJob(Kind kind) {
+        this.kind = kind;
+    }
 
     @Override
     public synchronized Process start(ProcessBuilder builder) throws IOException {
+        if (kind == Kind.SHELL_LINE) {
+            root = builder.start(); // It needs no job, because console events reach every process of the console.
+            return root;
+        }
         job = Win32.callForPointer("CreateJobObjectW", null, null);
         try {
             setLimits(LIMIT_KILL_ON_JOB_CLOSE);
@@ -69,7 +80,12 @@ final class WindowsJob implements ProgramTree, CommandTree {
 
     @Override
     public synchronized boolean isAlive() {
-        return listPids().length > 0;
+        return !Arrays.stream(listPids()).allMatch(isSpared);
+    }
+
+    @Override
+    public synchronized void spare(LongPredicate pids) {
+        isSpared = pids;
     }
 
     @Override

@@ -128,7 +128,7 @@ final class WindowsPlatform implements Platform {
     public ProgramTree startProgram(ProcessBuilder builder, String line, String workingDir) throws IOException {
         boolean hasDirectory =
                 new File(workingDir).isDirectory(); // Otherwise the exit is diagnosed, as on other systems.
-        WindowsJob job = new WindowsJob();
+        WindowsJob job = new WindowsJob(CommandTree.Kind.SUPERVISED);
         job.start(builder.command(shell(hasDirectory ? line : "exit 1").command())
                 .directory(hasDirectory ? new File(workingDir) : null));
         return job;
@@ -141,8 +141,8 @@ final class WindowsPlatform implements Platform {
     }
 
     @Override
-    public CommandTree newCommandTree(String variable, String value) {
-        return new WindowsJob();
+    public CommandTree newCommandTree(CommandTree.Kind kind, String variable, String value) {
+        return new WindowsJob(kind);
     }
 
     /** Bypasses {@code java.exe}, which reduces arguments to the ANSI code page and expands wildcards. */

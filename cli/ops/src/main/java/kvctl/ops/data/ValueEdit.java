@@ -17,6 +17,11 @@ import kvctl.text.UserException;
 
 /** An optimistic read-modify-write of one text value, which keeps the key's TTL. */
 public final class ValueEdit {
+    /** The size of a byte order mark and a line break. */
+    public static final int MAX_ADDED_BYTES = 5;
+
+    private static final byte[] BYTE_ORDER_MARK = Bytes.fromText("\ufeff");
+
     private final KeyOperations keys;
     private final byte[] key;
     private final Result original;
@@ -39,8 +44,7 @@ public final class ValueEdit {
             throw new UserException(
                     missing.code(), missing.messageText(), similar == null ? create : similar.append("\n", create));
         }
-        String text = Bytes.decodeUtf8OrNull(original.value());
-        if (text == null || text.indexOf('\0') >= 0) {
+        if (!isText(original.value())) {
             throw UserException.usage(
                     "The value of " + KeyTextCodec.formatForMessage(key)
                             + " is binary, and an editor could corrupt it.",
@@ -54,8 +58,25 @@ public final class ValueEdit {
         return original.value();
     }
 
-    /** Returns the edited text without the final line break that editors add, unless the value had one. */
-    public byte[] stripAddedLineBreak(byte[] text) {
+    private static boolean isText(byte[] bytes) {
+        String text = Bytes.decodeUtf8OrNull(bytes);
+        return text != null && text.indexOf('\0') < 0;
+    }
+
+    /** Returns UTF-8 text without the byte order mark and final line break that editors add, unless the value had them. */
+    public byte[] stripAdditions(byte[] text) {
+        if (!isText(text)) {
+            return text;
+        }
+        int start = hasByteOrderMark(text) && !hasByteOrderMark(value()) ? BYTE_ORDER_MARK.length : 0;
+        return stripAddedLineBreak(Arrays.copyOfRange(text, start, text.length));
+    }
+
+    private static boolean hasByteOrderMark(byte[] text) {
+        return Arrays.equals(Arrays.copyOf(text, BYTE_ORDER_MARK.length), BYTE_ORDER_MARK);
+    }
+
+    private byte[] stripAddedLineBreak(byte[] text) {
         if (endsWith(value(), value().length, '\n') || !endsWith(text, text.length, '\n')) {
             return text;
         }
@@ -70,7 +91,7 @@ public final class ValueEdit {
     /**
      * Stores the edited value if the key still has the version that was read.
      *
-     * @throws UserException if the key has changed, or if the new value is too large, empty or no longer JSON
+     * @throws UserException if the key has changed, or if the new value is too large, empty, or no longer UTF-8 or JSON
      */
     public Result store(byte[] edited) {
         String problem = Limits.validateValueSize(edited.length);
@@ -78,6 +99,10 @@ public final class ValueEdit {
             throw UserException.usage(problem, null);
         } else if (edited.length == 0) {
             throw UserException.usage("The text is empty, so nothing was changed.", null);
+        } else if (!isText(edited)) {
+            throw UserException.usage(
+                    "The saved file is not UTF-8 text, so nothing was changed.",
+                    "save the file as UTF-8 before you store it");
         } else if (JsonValues.isDocument(value()) && !JsonValues.isDocument(edited)) {
             throw UserException.usage(
                     "The text is no longer a valid JSON object or array, so nothing was changed.",

@@ -88,6 +88,7 @@ public final class Console {
     private int width;
     private int height;
     private @Nullable Terminal terminal;
+    private Pager.@Nullable Program pager;
     private String impliedOption = "";
 
     /** Indicates which of standard input, output and error are terminals. */
@@ -378,6 +379,14 @@ public final class Console {
 
     public void setTerminal(@Nullable Terminal replTerminal) {
         terminal = replTerminal;
+    }
+
+    Pager.@Nullable Program pager() {
+        return pager;
+    }
+
+    public void setPager(Pager.Program program) {
+        pager = program;
     }
 
     private int intFromEnv(String name) {

@@ -1,18 +1,14 @@
 package kvctl.ops.output;
 
-import java.io.IOException;
-import java.io.OutputStream;
-import kvctl.cluster.platform.Platform;
-import kvctl.program.process.CallerEnvironment;
-import kvctl.text.Bytes;
-import org.jline.terminal.Terminal;
-import org.jspecify.annotations.Nullable;
-
 /** Shows long text in the user's pager. */
 public final class Pager {
     private static final int DEFAULT_HEIGHT = 24;
-    private static final int EXIT_NOT_EXECUTABLE = 126;
-    private static final int EXIT_NOT_FOUND = 127;
+
+    /** A program that shows text one screen at a time. */
+    public interface Program {
+        /** Returns false if there is no such program, or if it has failed. */
+        boolean show(Iterable<String> chunks);
+    }
 
     private Pager() {}
 
@@ -30,43 +26,12 @@ public final class Pager {
 
     /** Returns whether a pager has shown the text. */
     static boolean tryShow(Console console, Iterable<String> chunks) {
-        if (!console.isStdoutTty() || !console.isInteractive() || !console.ownsProcessStreams()) {
-            return false;
-        }
-        ProcessBuilder builder = fillsScreen(console, chunks) ? selectPager(console) : null;
-        if (builder == null) {
-            return false;
-        }
-        // These options make less show colors, leave the text on the screen, and exit on Ctrl-C or if the text fits.
-        CallerEnvironment.restore(builder).environment().putIfAbsent("LESS", "RXKF");
-        console.flush();
-        try {
-            Process pager = builder.redirectOutput(ProcessBuilder.Redirect.INHERIT)
-                    .redirectError(ProcessBuilder.Redirect.INHERIT)
-                    .start();
-            try (OutputStream to = pager.getOutputStream()) {
-                for (String chunk : chunks) {
-                    to.write(Bytes.fromText(chunk));
-                }
-            } catch (IOException e) {
-                // The user quit the pager before reading all of the text.
-            }
-            // The wait ignores interrupts, because the pager and the REPL would compete for keystrokes.
-            int exitCode = pager.onExit().join().exitValue();
-            return exitCode != EXIT_NOT_EXECUTABLE && exitCode != EXIT_NOT_FOUND;
-        } catch (IOException e) {
-            return false;
-        }
-    }
-
-    /** Returns the configured pager. Only the REPL defaults to less, because any other caller may be a shell script. */
-    private static @Nullable ProcessBuilder selectPager(Console console) {
-        String command = console.env().getOrDefault("KVCTL_PAGER", console.env().get("PAGER"));
-        if (command != null) {
-            return command.isBlank() ? null : Platform.CURRENT.shell(command);
-        }
-        Terminal repl = console.terminal();
-        return repl == null || repl.getType().startsWith(Terminal.TYPE_DUMB) ? null : new ProcessBuilder("less", "-R");
+        Program program = console.pager();
+        return program != null
+                && console.isStdoutTty()
+                && console.isInteractive()
+                && fillsScreen(console, chunks)
+                && program.show(chunks);
     }
 
     /** Counts a long line once for each row that it wraps to, and ignores color sequences. */

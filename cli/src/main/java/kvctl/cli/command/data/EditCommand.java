@@ -1,10 +1,8 @@
 package kvctl.cli.command.data;
 
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.shell.ExternalEditor;
@@ -22,11 +20,10 @@ import kvctl.text.ExitCode;
 import kvctl.text.Suggestion;
 import kvctl.text.Text;
 import kvctl.text.UserException;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** Implements {@code kvctl edit}. Its file is deleted only if the text in it is unchanged or has been stored. */
+/** Implements {@code kvctl edit}. Its file remains after an error if the user may have typed something. */
 @Command(
         header = "Change a key's value in your text editor.",
         description = "%nIt opens the value in $VISUAL or $EDITOR, and stores it when the editor exits. The key keeps"
@@ -53,71 +50,64 @@ public final class EditCommand implements Callable<Integer> {
                     Text.of("a script can store a file: ", Suggestion.ofOperand("put", key, "--from-file", "FILE")));
         }
         ValueEdit edit = new ValueEdit(shell.keys(), shell.missingKeys(), keyBytes);
-        // The directory also protects the backup files that editors create with default permissions.
-        Path dir = KvctlHome.locate(shell.env()).resolve("edits").toAbsolutePath();
+        Path dir = KvctlHome.locate(shell.env()).resolve("edits");
         PlatformFiles.createPrivateDirectories(dir);
-        Path file =
-                PlatformFiles.createPrivateTempFile(dir, "", JsonValues.isDocument(edit.value()) ? ".json" : ".txt");
-        Files.write(file, edit.value());
+        String name = JsonValues.isDocument(edit.value()) ? "value.json" : "value.txt";
+        ExternalEditor editor = new ExternalEditor(shell, dir, name, edit.value());
         SignalDispatcher.Registration notice = SignalDispatcher.on(
-                SignalDispatcher.Event.ABORT, () -> shell.console().printErr(describeKeptFile(file)));
+                SignalDispatcher.Event.ABORT,
+                () -> shell.console().printErr(editor.describeKeptFile().strip()));
         try (notice) {
-            Result result = editAndStore(edit, file);
-            PlatformFiles.tryDelete(file);
-            if (result == null) {
-                shell.output().printInfo("The text is unchanged, so nothing was written.");
-            } else {
-                shell.keyReport().printWrite("edit", keyBytes, result);
-            }
+            editAndStore(keyBytes, edit, editor);
+        } catch (IOException | RuntimeException e) {
+            UserException error = shell.errorReporter().toUserException(e);
+            throw editor.describeKeptFile().isEmpty() ? error : addRecoveryAdvice(error, edit, editor);
         }
         return 0;
     }
 
-    /** Returns the result of the write, or null if the text is unchanged. */
-    private @Nullable Result editAndStore(ValueEdit edit, Path file) {
+    private void editAndStore(byte[] keyBytes, ValueEdit edit, ExternalEditor editor) throws IOException {
+        boolean isSaved;
+        byte[] edited = edit.value();
         try {
-            int exitCode = ExternalEditor.edit(shell, file);
-            byte[] text = SmallFiles.read(Files.newInputStream(file), file, Limits.MAX_VALUE_BYTES + "\r\n".length());
-            byte[] edited = edit.stripAddedLineBreak(text);
-            boolean isChanged = !Arrays.equals(edited, edit.value());
-            if (!isChanged) {
-                PlatformFiles.tryDelete(file);
-            } else if (edited.length < text.length) {
-                truncate(file, edited.length); // The suggested put must not store the line break either.
+            isSaved = editor.run();
+        } finally {
+            if (Files.exists(editor.file())) {
+                edited = readAndNormalize(edit, editor.file());
             }
-            if (exitCode != 0) {
-                throw new UserException(
-                        ExitCode.CONFIG,
-                        "The editor '" + ExternalEditor.commandOf(shell.env()) + "' exited with code " + exitCode
-                                + ", so nothing was changed.",
-                        "VISUAL or EDITOR selects the editor, as in EDITOR=nano");
-            }
-            shell.cancellation().throwIfCancelled();
-            return isChanged ? edit.store(edited) : null;
-        } catch (IOException | RuntimeException e) {
-            UserException error = shell.errorReporter().toUserException(e);
-            throw Files.exists(file) ? addRecoveryAdvice(error, edit, file) : error;
         }
+        if (!Arrays.equals(edited, edit.value())) {
+            Result result = edit.store(edited);
+            editor.delete();
+            shell.keyReport().printWrite("edit", keyBytes, result);
+            return;
+        } else if (!isSaved) {
+            editor.requireEditorHasWaited();
+        }
+        editor.delete();
+        String advice = isSaved ? "" : "\nhint: " + ExternalEditor.WAIT_HINT;
+        shell.output().printInfo("The text is unchanged, so nothing was written." + advice);
     }
 
-    private static void truncate(Path file, long length) throws IOException {
-        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-            channel.truncate(length);
+    /** Also removes the editor's additions from the file, because the suggested put must not store them either. */
+    private static byte[] readAndNormalize(ValueEdit edit, Path file) throws IOException {
+        byte[] text =
+                SmallFiles.read(Files.newInputStream(file), file, Limits.MAX_VALUE_BYTES + ValueEdit.MAX_ADDED_BYTES);
+        byte[] edited = edit.stripAdditions(text);
+        if (edited.length < text.length) {
+            Files.write(file, edited);
         }
+        return edited;
     }
 
-    private static UserException addRecoveryAdvice(UserException error, ValueEdit edit, Path file) {
-        Text recovery = edit.suggestRecovery(file.toString());
+    private static UserException addRecoveryAdvice(UserException error, ValueEdit edit, ExternalEditor editor) {
+        Text recovery = edit.suggestRecovery(editor.file().toString());
         // After an interrupt, the hint would recommend a request id, which this command does not accept.
         Text cause = error.code() == ExitCode.INTERRUPTED ? null : error.hintText();
         return new UserException(
                 error.code(),
-                error.messageText().append(" " + describeKeptFile(file)),
+                error.messageText().append(editor.describeKeptFile()),
                 cause == null ? recovery : cause.append("\n", recovery),
                 error.getCause());
-    }
-
-    private static String describeKeptFile(Path file) {
-        return "Your text is in " + file;
     }
 }

@@ -6,16 +6,15 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import kvctl.cli.core.child.ProcessTerminator;
-import kvctl.cli.core.child.ProgramLauncher;
+import kvctl.cli.core.child.ChildProcess;
 import kvctl.cli.core.child.SignalForwarder;
 import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.options.TtlOption;
+import kvctl.cli.core.shell.ProgramLauncher;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvClient;
 import kvctl.client.KvLock;
 import kvctl.cluster.platform.CommandTree;
-import kvctl.cluster.platform.Platform;
 import kvctl.cluster.view.Time;
 import kvctl.ops.ClusterConnection;
 import kvctl.ops.output.KeyTextCodec;
@@ -59,9 +58,6 @@ public final class LockCommand implements Callable<Integer> {
 
     /** How long before the lock can expire SIGKILL is sent, because sending it takes time too. */
     private static final long KILL_MARGIN_MS = 100;
-
-    /** The time between two searches for the descendants of a running command. */
-    private static final long SEARCH_INTERVAL_MS = 1_000;
 
     private static final int MAX_SIGNAL_NUMBER = 64;
 
@@ -184,8 +180,8 @@ public final class LockCommand implements Callable<Integer> {
             throws InterruptedException, IOException {
         ProcessBuilder command = launcher.newProcessBuilder();
         command.environment().put("KVCTL_LOCK_TOKEN", Long.toString(lock.token()));
-        command.environment().put(HOLDER_VARIABLE, lock.holder());
-        try (CommandTree processes = Platform.CURRENT.newCommandTree(HOLDER_VARIABLE, lock.holder())) {
+        try (ChildProcess child =
+                new ChildProcess(signals, CommandTree.Kind.SUPERVISED, HOLDER_VARIABLE, lock.holder())) {
             if (isLost(lock)) {
                 throw new UserException(
                         ExitCode.CONFLICT, describeLoss(key, lock) + " The command was not started.", null);
@@ -193,41 +189,31 @@ public final class LockCommand implements Callable<Integer> {
             if (signals.firstExitCode().isDone()) {
                 return signals.firstExitCode().join();
             }
-            Process process = processes.start(command);
-            signals.forwardTo(processes);
-            CompletableFuture<?> either = CompletableFuture.anyOf(process.onExit(), lock.lost());
+            Process process = child.start(command);
             // The timeout also covers a stalled I/O thread, which would report the loss too late.
-            while (!shell.clock().await(either, Math.max(0, Math.min(SEARCH_INTERVAL_MS, millisUntilKill(lock))))
-                    && !isLost(lock)) {
-                processes.recordDescendants();
-            }
+            child.waitFor(lock.lost(), () -> millisUntilKill(lock));
             boolean wasRunning = process.isAlive();
             if (wasRunning || millisUntilKill(lock) <= 0) {
-                terminate(processes, lock);
+                child.terminate(() -> millisUntilKill(lock) <= 0);
                 String consequence = wasRunning
                         ? " The command was terminated, and its work may be incomplete."
                         : MAY_HAVE_RUN_UNLOCKED;
                 throw new UserException(ExitCode.UNKNOWN_OUTCOME, describeLoss(key, lock) + consequence, null);
             }
-            finishDescendants(processes, process.waitFor(), lock, signals.stopScope());
+            finishDescendants(child, process.exitValue(), lock);
             return process.exitValue();
         }
     }
 
     /** Ends the descendants of a command that a signal has stopped. Any other command may leave a daemon behind. */
-    private void finishDescendants(CommandTree processes, int exitCode, KvLock lock, SignalForwarder.StopScope scope)
-            throws InterruptedException {
+    private static void finishDescendants(ChildProcess child, int exitCode, KvLock lock) throws InterruptedException {
         int signalNumber = exitCode - 128;
-        if (scope == SignalForwarder.StopScope.NONE && (signalNumber < 1 || signalNumber > MAX_SIGNAL_NUMBER)) {
-            processes.detach();
+        if (!child.wasAskedToStop() && (signalNumber < 1 || signalNumber > MAX_SIGNAL_NUMBER)) {
+            child.detach();
             return;
         }
-        new ProcessTerminator(shell.cancellation(), processes).awaitSignalledProcesses(scope, () -> isLost(lock));
-        terminate(processes, lock);
-    }
-
-    private void terminate(CommandTree processes, KvLock lock) throws InterruptedException {
-        new ProcessTerminator(shell.cancellation(), processes).terminate(() -> millisUntilKill(lock) <= 0);
+        child.awaitSignalledProcesses(() -> isLost(lock));
+        child.terminate(() -> millisUntilKill(lock) <= 0);
     }
 
     private static long millisUntilKill(KvLock lock) {

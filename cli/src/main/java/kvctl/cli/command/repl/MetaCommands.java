@@ -6,8 +6,6 @@ import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
-import java.time.Instant;
 import java.time.LocalTime;
 import java.time.temporal.ChronoUnit;
 import java.util.HashSet;
@@ -15,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import kvctl.cli.core.child.ShellProcess;
 import kvctl.cli.core.options.TildeExpansion;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.ExternalEditor;
@@ -30,7 +29,6 @@ import kvctl.ops.output.Console;
 import kvctl.ops.output.RowWriter;
 import kvctl.ops.syntax.CliText;
 import kvctl.ops.syntax.Tokenizer;
-import kvctl.platform.PlatformFiles;
 import kvctl.program.process.CallerEnvironment;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
@@ -330,10 +328,9 @@ public final class MetaCommands {
                                 "SHELL", Platform.CURRENT.shell("").command().get(0))
                 : command;
         shell.console().flush();
-        try {
-            Process process = CallerEnvironment.restore(Platform.CURRENT.shell(commandLine))
-                    .inheritIO()
-                    .start();
+        try (ShellProcess process = new ShellProcess(shell.cancellation(), ShellProcess.Role.FOREGROUND)) {
+            process.start(CallerEnvironment.restore(Platform.CURRENT.shell(commandLine))
+                    .inheritIO());
             int exitCode = process.waitFor();
             if (exitCode != 0) {
                 shell.output().printInfo("exit code " + exitCode);
@@ -341,9 +338,6 @@ public final class MetaCommands {
             return exitCode;
         } catch (IOException e) {
             throw UserException.usage("Cannot run sh: " + e.getMessage() + ".", null);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            return 1;
         }
     }
 
@@ -353,33 +347,40 @@ public final class MetaCommands {
         for (History.Entry entry : history) {
             last = entry.line().startsWith("\\e") ? last : entry.line();
         }
-        String editor = ExternalEditor.commandOf(shell.env());
         try {
-            Path file = Files.createTempFile("kvctl-", ".kv");
-            try {
-                Files.write(file, Bytes.fromText(last + "\n"));
-                // An old timestamp reveals a save within the resolution of the file system's clock, even of unchanged
-                // text.
-                Files.setLastModifiedTime(file, FileTime.from(Instant.now().minusSeconds(60)));
-                FileTime unsavedTime = Files.getLastModifiedTime(file);
-                if (runShellCommand(editor + " " + Platform.CURRENT.quote(file.toString())) != 0) {
-                    return;
-                }
-                if (Files.getLastModifiedTime(file).equals(unsavedTime)) {
-                    shell.output().printInfo("The editor did not save the command, so nothing was run.");
-                    return;
-                }
-                String edited = Bytes.toText(Files.readAllBytes(file)).strip();
-                if (!edited.isEmpty()) {
-                    shell.output().printInfo(edited);
-                    history.add(edited);
-                    repl.runInput(edited);
-                }
-            } finally {
-                PlatformFiles.delete(file);
+            String edited = edit(last + "\n").strip();
+            if (!edited.isEmpty()) {
+                shell.output().printInfo(edited);
+                history.add(edited);
+                repl.runInput(edited);
             }
         } catch (IOException e) {
             throw UserException.usage("Cannot edit: " + e.getMessage() + ".", null);
+        }
+    }
+
+    /** Returns the text that the user has saved in the editor, or an empty string if they have not. */
+    private String edit(String text) throws IOException {
+        Path dir = Path.of(System.getProperty("java.io.tmpdir"));
+        ExternalEditor editor = new ExternalEditor(shell, dir, "command.kv", Bytes.fromText(text));
+        try {
+            String edited = "";
+            if (editor.run()) {
+                edited = Bytes.decodeUtf8OrNull(Files.readAllBytes(editor.file()));
+            } else {
+                shell.output()
+                        .printInfo("The editor did not save the command, so nothing was run.\nhint: "
+                                + ExternalEditor.WAIT_HINT);
+            }
+            if (edited == null) {
+                throw UserException.usage("The saved file is not UTF-8 text, so nothing was run.", "save it as UTF-8");
+            }
+            editor.delete();
+            return edited;
+        } catch (UserException | CancelledException e) {
+            UserException error = shell.errorReporter().toUserException(e);
+            throw new UserException(
+                    error.code(), error.messageText().append(editor.describeKeptFile()), error.hintText());
         }
     }
 }

@@ -20,7 +20,6 @@ import org.jspecify.annotations.Nullable;
 /** The nemesis of {@code cluster run}. It reports each fault on standard error, and in a log for the artifacts. */
 final class BackgroundNemesis implements AutoCloseable {
     static final String LOG_FILE = "nemesis.log";
-    static final String TOO_SHORT_HINT = "run the command for longer, or shorten --every";
 
     private final Shell shell;
     private final TemporaryShellFactory shells;
@@ -70,14 +69,18 @@ final class BackgroundNemesis implements AutoCloseable {
         return nemesis != null && nemesis.injectedFaultCount() > 0;
     }
 
-    /** Stops the nemesis, and returns which of the requested faults never ran, or null if all did. */
+    /** Returns which of the requested faults have not been injected so far, or null if all have. */
     @Nullable
-    Text stop() {
-        if (nemesis == null) {
-            return null;
+    Text describeOmittedFaults() {
+        return nemesis == null
+                ? null
+                : nemesis.describeOmittedTypes("run the command for longer, shorten --every, or request fewer faults");
+    }
+
+    void stop() {
+        if (nemesis != null) {
+            nemesis.close();
         }
-        nemesis.close();
-        return nemesis.describeOmittedTypes(TOO_SHORT_HINT);
     }
 
     @Override

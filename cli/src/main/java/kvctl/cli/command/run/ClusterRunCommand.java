@@ -4,15 +4,15 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import kvctl.cli.command.verify.NemesisOptions;
-import kvctl.cli.core.child.ProcessTerminator;
-import kvctl.cli.core.child.ProgramLauncher;
+import kvctl.cli.core.child.ChildProcess;
 import kvctl.cli.core.child.SignalForwarder;
 import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.ProgramLauncher;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.platform.CommandTree;
-import kvctl.cluster.platform.Platform;
+import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.lab.check.NemesisSchedule;
 import kvctl.node.topology.Topology;
 import kvctl.ops.Seeds;
@@ -54,9 +54,6 @@ import picocli.CommandLine.Spec;
 public final class ClusterRunCommand implements Callable<Integer> {
     private static final Suggestion USAGE_HINT = Suggestion.of("cluster run -- COMMAND");
 
-    /** The time between two searches for the descendants of the running command. */
-    private static final long SEARCH_INTERVAL_MS = 1_000;
-
     private final Shell shell;
     private final CommandRunner commands;
 
@@ -80,7 +77,7 @@ public final class ClusterRunCommand implements Callable<Integer> {
             paramLabel = "FAULTS",
             completionCandidates = NemesisSchedule.FaultTypeCompletions.class,
             description = "The faults to inject while COMMAND runs, as for 'check run'. If COMMAND succeeds before"
-                    + " the first fault, the exit code is 12.")
+                    + " each of them has been injected, the exit code is 12.")
     private @Nullable String faults;
 
     @Mixin
@@ -178,63 +175,65 @@ public final class ClusterRunCommand implements Callable<Integer> {
             }
         }
 
+        @SuppressWarnings("try") // The forwarder is closed early, so that a further signal shortens the cleanup.
         private int supervise(ProcessBuilder builder, BackgroundNemesis nemesis)
                 throws IOException, InterruptedException {
-            try (CommandTree processes = Platform.CURRENT.newCommandTree(
-                    TemporaryHome.VARIABLE, home.path().toString())) {
-                Process process;
-                SignalForwarder.StopScope scope;
-                try (SignalForwarder signals = new SignalForwarder()) {
-                    if (stop.isStopRequested()) {
-                        return stop.exitCode();
-                    }
-                    process = start(processes, builder);
-                    signals.forwardTo(processes);
-                    nemesis.start();
-                    awaitExit(process, processes);
-                    scope = signals.stopScope();
+            try (SignalForwarder signals = new SignalForwarder();
+                    ChildProcess child = new ChildProcess(
+                            signals,
+                            CommandTree.Kind.SUPERVISED,
+                            TemporaryHome.VARIABLE,
+                            home.path().toString())) {
+                if (stop.isStopRequested()) {
+                    return stop.exitCode();
+                } else if (signals.firstExitCode().isDone()) {
+                    return signals.firstExitCode().join();
                 }
+                start(child, builder);
+                nemesis.start();
+                int exitCode = child.waitFor();
+                signals.close();
                 try {
-                    return conclude(process.exitValue(), nemesis);
+                    return conclude(exitCode, nemesis);
                 } finally {
-                    home.killNodes(); // The nodes that the command has started are its descendants, but ignore Ctrl-C.
-                    ProcessTerminator terminator = new ProcessTerminator(shell.cancellation(), processes);
-                    terminator.awaitSignalledProcesses(scope, stop::isStopRequested);
-                    terminator.terminate(() -> false);
+                    child.spare(this::isNode); // The other descendants may need the cluster for their cleanup.
+                    child.awaitSignalledProcesses(stop::isStopRequested);
+                    child.terminate(() -> false);
+                    home.killNodes();
                 }
             }
         }
 
-        private Process start(CommandTree processes, ProcessBuilder builder) {
+        private void start(ChildProcess child, ProcessBuilder builder) {
             try {
-                return processes.start(builder);
+                child.start(builder);
             } catch (IOException e) {
                 throw launcher.startError(e);
             }
         }
 
-        private void awaitExit(Process process, CommandTree processes) throws InterruptedException {
-            while (!process.waitFor(SEARCH_INTERVAL_MS, TimeUnit.MILLISECONDS)) {
-                processes.recordDescendants();
-            }
+        /** Returns whether a process is a node of this run, which the command may have started or restarted. */
+        private boolean isNode(long pid) {
+            return ProcessRef.commandLine(pid)
+                    .flatMap(DiscoveredNodeProcess::parseDataDirArgument)
+                    .filter(dir -> dir.startsWith(home.path()))
+                    .isPresent();
         }
 
-        /** Saves the artifacts before the nemesis removes its faults, and fails a run that should have had faults. */
+        /** Saves the artifacts before the nemesis removes its faults, and fails a run that missed a requested fault. */
         private int conclude(int exitCode, BackgroundNemesis nemesis) {
-            boolean isUntested = exitCode == 0 && faults != null && !nemesis.hasInjectedFault();
+            Text omitted = exitCode == 0 ? nemesis.describeOmittedFaults() : null;
+            String problem = nemesis.hasInjectedFault() ? "not every kind of fault" : "no fault";
             nemesis.reportCommandExit(exitCode);
-            if (exitCode != 0 || isUntested) {
+            if (exitCode != 0 || omitted != null) {
                 saveArtifacts();
             }
-            Text omitted = nemesis.stop();
-            if (isUntested) {
+            nemesis.stop();
+            if (omitted != null) {
                 throw new UserException(
                         ExitCode.UNDECIDED,
-                        "The command succeeded, but no fault was injected while it ran.",
-                        omitted == null ? BackgroundNemesis.TOO_SHORT_HINT : omitted);
-            }
-            if (exitCode == 0 && omitted != null) {
-                shell.output().printWarning(Text.of("nemesis: ", omitted));
+                        "The command succeeded, but " + problem + " was injected while it ran.",
+                        omitted);
             }
             return exitCode;
         }

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import kvctl.cluster.platform.CommandTree;
 import kvctl.ops.SignalDispatcher;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SignalForwarder implements AutoCloseable {
     /** The processes that a signal which asks the command to stop has reached. */
-    public enum StopScope {
+    enum StopScope {
         NONE,
         COMMAND,
         GROUP
@@ -40,10 +41,17 @@ public final class SignalForwarder implements AutoCloseable {
     private @Nullable CommandTree target;
     private StopScope stopScope = StopScope.NONE;
 
+    /** Creates a forwarder that keeps all signals from having any other effect on kvctl. */
     public SignalForwarder() {
+        this(name -> true);
+    }
+
+    /** Creates a forwarder that also lets a signal take effect on kvctl, unless the predicate accepts its name. */
+    SignalForwarder(Predicate<String> isOnlyForCommand) {
         registration = SignalDispatcher.intercept(name -> {
+            boolean isConsumed = isOnlyForCommand.test(name);
             onSignal(name);
-            return true;
+            return isConsumed;
         });
     }
 
@@ -53,13 +61,14 @@ public final class SignalForwarder implements AutoCloseable {
     }
 
     /** Starts forwarding signals, including those that arrived while the command was being started. */
-    public synchronized void forwardTo(CommandTree processes) {
+    synchronized void forwardTo(CommandTree processes) {
         target = processes;
         earlySignals.forEach(this::forwardLater);
+        earlySignals.clear();
     }
 
     /** Returns how the command was asked to stop, even if it has exited before kvctl has handled the signal. */
-    public synchronized StopScope stopScope() {
+    synchronized StopScope stopScope() {
         handleGroupSignals();
         return stopScope;
     }

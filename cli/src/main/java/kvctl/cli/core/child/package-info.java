@@ -1,2 +1,2 @@
-/** Runs a user's program as a child process of {@code lock} or {@code cluster run}, and passes signals on to it. */
+/** Runs a user's program as a child process: an editor, a pager, a pipe, or the command of {@code lock} or {@code cluster run}. */
 package kvctl.cli.core.child;

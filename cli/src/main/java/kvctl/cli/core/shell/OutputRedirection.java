@@ -8,15 +8,11 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.List;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.IntSupplier;
+import kvctl.cli.core.child.ShellProcess;
 import kvctl.cluster.platform.Platform;
-import kvctl.cluster.platform.ProcessId;
 import kvctl.ops.CancelledException;
 import kvctl.ops.ResultFiles;
-import kvctl.ops.SignalDispatcher;
 import kvctl.ops.output.Console;
 import kvctl.ops.output.MonitoredOutputStream;
 import kvctl.ops.syntax.Tokenizer;
@@ -42,7 +38,12 @@ public final class OutputRedirection {
         } catch (IOException | InvalidPathException | UserException e) {
             return shell.errorReporter().report(e);
         }
-        return line.pipe() == null ? command.getAsInt() : runPiped(shell, line.pipe(), command);
+        if (line.pipe() == null) {
+            return command.getAsInt();
+        }
+        try (ShellProcess child = new ShellProcess(shell.cancellation(), ShellProcess.Role.PIPE)) {
+            return runPiped(shell, child, line.pipe(), command);
+        }
     }
 
     private static int runToFile(Shell shell, Tokenizer.OutputFile file, IntSupplier command) throws IOException {
@@ -103,7 +104,7 @@ public final class OutputRedirection {
         }
     }
 
-    private static int runPiped(Shell shell, String pipe, IntSupplier command) {
+    private static int runPiped(Shell shell, ShellProcess child, String pipe, IntSupplier command) {
         Console console = shell.console();
         console.flush();
         Process process;
@@ -114,7 +115,7 @@ public final class OutputRedirection {
             } else {
                 builder.redirectErrorStream(true);
             }
-            process = startUntilTermination(shell, builder);
+            process = child.start(builder);
         } catch (IOException e) {
             return shell.errorReporter().report(UserException.usage("Cannot run sh: " + e.getMessage() + ".", null));
         } catch (CancelledException e) {
@@ -135,8 +136,8 @@ public final class OutputRedirection {
             closeQuietly(process.getOutputStream());
             console.restoreOutput(previous);
         }
+        int childExitCode = child.waitFor();
         try {
-            process.waitFor();
             if (pump != null) {
                 pump.join();
             }
@@ -146,41 +147,13 @@ public final class OutputRedirection {
         // Only scripts use the exit code of the piped shell command. In the REPL, a grep without matches is not a
         // failure.
         boolean inScript = shell.session().scriptPosition() != null;
-        int pipeExitCode = code == 0 && inScript && !process.isAlive() ? process.exitValue() : 0;
+        int pipeExitCode = code == 0 && inScript ? childExitCode : 0;
         if (pipeExitCode != 0) {
             shell.output()
                     .printInfo(shell.session().scriptPosition() + ": '" + pipe.strip() + "' exited with code "
                             + pipeExitCode + ".");
         }
         return code == 0 ? pipeExitCode : code;
-    }
-
-    /**
-     * Starts a program that a signal terminates together with kvctl. The action is registered first and waits for the
-     * start, because the signal may arrive at any point.
-     */
-    private static Process startUntilTermination(Shell shell, ProcessBuilder builder) throws IOException {
-        CompletableFuture<Optional<Process>> started = new CompletableFuture<>();
-        SignalDispatcher.Registration terminateOnSignal = SignalDispatcher.on(
-                SignalDispatcher.Event.TERMINATE, () -> started.join().ifPresent(OutputRedirection::terminate));
-        try {
-            shell.cancellation().throwIfCancelled();
-            Process process = builder.start();
-            started.complete(Optional.of(process));
-            process.onExit().thenRun(terminateOnSignal::close);
-            return process;
-        } finally {
-            if (started.complete(Optional.empty())) {
-                terminateOnSignal.close();
-            }
-        }
-    }
-
-    private static void terminate(Process process) {
-        List<ProcessHandle> descendants =
-                ProcessId.listDescendants(process.toHandle()).toList();
-        process.toHandle().destroy();
-        descendants.forEach(ProcessHandle::destroy);
     }
 
     private static Thread startOutputPump(InputStream from, Console to) {

@@ -54,11 +54,57 @@ final class EditCommandTest {
     @Test
     void unchangedTextIsNotWritten() throws IOException {
         String version = version();
-        for (String editor : List.of("true", "echo >>", "printf '\\r\\n' >>")) {
+        for (String editor : List.of("touch", "echo >>", "printf '\\r\\n' >>")) {
             assertThat(edit(editor).assertSuccess().err()).contains("unchanged");
         }
         assertThat(version()).isEqualTo(version);
         assertThat(keptFiles()).isEmpty();
+    }
+
+    @Test
+    void editorThatReturnsAtOnceIsReportedAndItsWindowFindsTheFile() throws IOException {
+        CommandResult result = edit("true").assertExitCode(ExitCode.CONFIG.code());
+        assertThat(result.err()).contains("returned at once", "--wait");
+        assertKept(result, "old");
+    }
+
+    @Test
+    void editorThatIsLeftWithoutSavingIsNoError() throws Exception {
+        assertThat(editDuring("sleep 5s", ":").assertSuccess().err()).contains("unchanged");
+        assertThat(home.resolve("edits")).isEmptyDirectory();
+    }
+
+    @Test
+    void savedTextMustBeUtf8AndIsKeptByteForByte() throws IOException {
+        for (String bytes : List.of("n\\351w\\n", "\\376\\377\\0n\\0\\n", "n\\0e\\0")) {
+            CommandResult result = edit("printf '" + bytes + "' | tee '" + home + "/saved' >");
+            assertThat(result.assertExitCode(2).err()).contains("UTF-8");
+            assertThat(keptFiles().getFirst()).hasSameBinaryContentAs(home.resolve("saved"));
+            Files.delete(keptFiles().getFirst());
+        }
+        assertThat(value()).isEqualTo("old");
+    }
+
+    @Test
+    void byteOrderMarkIsStoredOnlyIfTheValueHadOne() {
+        String editor = "printf '\\357\\273\\277new' >";
+        edit(editor).assertSuccess();
+        assertThat(value()).isEqualTo("new");
+        kvctl.run("put k \"\\ufeffold\"").assertSuccess();
+        edit(editor).assertSuccess();
+        assertThat(value()).isEqualTo("\ufeffnew");
+    }
+
+    @Test
+    void filesOfTheEditorRemainOnlyIfItFails() throws IOException {
+        edit("f() { cp \"$1\" \"$1.bak\"; echo new > \"$1\"; }; f").assertSuccess();
+        assertThat(home.resolve("edits")).isEmptyDirectory();
+        assertKept(edit("f() { cp \"$1\" \"$1.bak\"; : > \"$1\"; }; f").assertExitCode(2), "");
+        assertThat(keptFiles()).isEmpty();
+
+        CommandResult crash = edit("f() { echo unsaved > \"$1.swp\"; false; }; f");
+        assertThat(keptFiles()).anySatisfy(file -> assertThat(file).hasContent("unsaved"));
+        assertThat(crash.err()).contains(keptFiles().getFirst().getParent().toString());
     }
 
     @Test
@@ -117,13 +163,17 @@ final class EditCommandTest {
         return kvctl.run("edit k");
     }
 
-    /** Runs a command in another session while the editor is open. The two threads use the simulator in turns. */
     private CommandResult editDuring(String command) throws Exception {
+        return editDuring(command, "echo mine >");
+    }
+
+    /** Runs a command in another session while the editor is open. The two threads use the simulator in turns. */
+    private CommandResult editDuring(String command, String save) throws Exception {
         Path opened = home.resolve("opened");
-        String editor = "f() { touch '%s'; while [ -e '%s' ]; do sleep 0.05; done; echo mine > \"$1\"; }; f";
+        String editor = "f() { touch '%s'; while [ -e '%s' ]; do sleep 0.05; done; %s \"$1\"; }; f";
         try (SimulatedShell other = kvctl.openSession()) {
             CompletableFuture<CommandResult> edit =
-                    CompletableFuture.supplyAsync(() -> edit(editor.formatted(opened, opened)));
+                    CompletableFuture.supplyAsync(() -> edit(editor.formatted(opened, opened, save)));
             Awaitility.await().atMost(Duration.ofMinutes(1)).until(() -> Files.exists(opened));
             try {
                 other.run(command).assertSuccess();
@@ -145,7 +195,8 @@ final class EditCommandTest {
 
     private List<Path> keptFiles() throws IOException {
         try (Stream<Path> files = Files.walk(home)) {
-            return files.filter(file -> file.getParent().endsWith("edits")).toList();
+            return files.filter(file -> file.startsWith(home.resolve("edits")) && Files.isRegularFile(file))
+                    .toList();
         }
     }
 

@@ -19,6 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Tests the REPL of the packaged command on a real terminal, against a real cluster. Keys are sent through tmux, and
@@ -270,6 +272,47 @@ final class ReplIT {
         terminal.typeLine("\\! " + BuildArtifacts.QUOTED_COMMAND + " -f " + script + " >/dev/null; echo ended $?");
         terminal.awaitText("\nended ");
         terminal.awaitText("\nended 0\n");
+    }
+
+    @ParameterizedTest
+    @Order(9)
+    @CsvSource(delimiter = ';', quoteCharacter = '"', textBlock = """
+            PAGER=./patient  ; get verses               ; handled, ended 0
+            PAGER=false      ; get verses               ; 100, ended 0
+            PAGER='echo no'  ; get stanza               ; 30, ended 0
+            EDITOR=./patient ; edit stanza              ; handled, ok  version, ended 0
+            PAGER=           ; -e 'echo \\| ./patient' ; handled, ended 1
+            """)
+    void otherProgramOwnsTerminalOutsideRepl(String variable, String command, String expected) throws Exception {
+        Path program = Files.writeString(home.resolve("patient"), """
+                #!/bin/sh
+                trap 'trap "" INT; sleep 1; [ $# = 0 ] || echo 1 >"$1"; echo; echo handled; exit 0' INT
+                echo waiting
+                while :; do sleep 0.1; done
+                """);
+        assertThat(program.toFile().setExecutable(true)).isTrue();
+        terminal.runTmux(
+                "new-window", "-t", "r", "-c", home.toString(), "env KVCTL_HOME='" + home + "' PS1='shell> ' sh");
+        try {
+            String kvctl = BuildArtifacts.QUOTED_COMMAND;
+            Files.writeString(home.resolve("run"), """
+                    trap : INT
+                    seq 100 | %s put verses -q - && seq 30 | %s put stanza -q - && clear
+                    VISUAL= %s %s %s
+                    echo ended $?
+                    """.formatted(kvctl, kvctl, variable, kvctl, command));
+            terminal.typeLine("sh run");
+            if ((variable + command).contains("patient")) {
+                terminal.awaitText("waiting");
+                terminal.pressKey("C-c");
+            }
+            terminal.awaitText("ended ");
+            String screen = terminal.captureScreen();
+            assertThat(screen.substring(0, screen.indexOf("ended ") + "ended 0".length()))
+                    .containsSubsequence(expected.split(", "));
+        } finally {
+            terminal.runTmux("kill-window", "-t", "r");
+        }
     }
 
     /**

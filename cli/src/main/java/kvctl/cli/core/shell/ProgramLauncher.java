@@ -1,8 +1,7 @@
-package kvctl.cli.core.child;
+package kvctl.cli.core.shell;
 
 import java.io.IOException;
 import java.util.List;
-import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.platform.Platform;
 import kvctl.program.process.CallerEnvironment;
 import kvctl.text.Suggestion;
