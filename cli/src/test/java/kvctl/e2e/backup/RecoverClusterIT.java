@@ -312,7 +312,7 @@ final class RecoverClusterIT {
 
         assertThat(runShell(remote + "cluster recover --force"))
                 .contains("--without n2", "-f demo-recovered-1.kv")
-                .endsWith("exit " + ExitCode.NO_QUORUM.code());
+                .endsWith("exit " + ExitCode.EXPECTATION.code());
 
         run("cluster down --purge --yes");
         startCluster("nodes: 1, groups: 2");

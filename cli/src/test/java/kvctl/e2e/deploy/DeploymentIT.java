@@ -250,7 +250,7 @@ final class DeploymentIT {
         assertThat(operator.run("kvctl backup rest.backup --timeout 2s", noQuorum))
                 .contains("cluster recover");
         String error = operator.run("kvctl node remove n3 --yes --timeout 2s || true");
-        String steps = operator.run(fromOutput(error, "cluster recover"), noQuorum);
+        String steps = operator.run(fromOutput(error, "cluster recover"), ExitCode.EXPECTATION.code());
         String exportSteps = operator.run(fromOutput(steps, "topology export"));
         operator.run("cp -rp certs team-recovered-1/");
         operator.run(fromOutput(exportSteps, "cluster certs"));

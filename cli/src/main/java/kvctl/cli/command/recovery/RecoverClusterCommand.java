@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
                 "%nFinds the newest copy of each shard and shows what may be lost. After a confirmation, a cluster on"
                         + " this machine starts again with that data, and with the same name, addresses and credentials. The old"
                         + " data is kept. If the command is interrupted, run it again. For a cluster on other machines, it saves"
-                        + " the data to a file, prints the remaining steps and exits with 5.",
+                        + " the data to a file, prints the remaining steps and exits with 10.",
         footer = {
             "  Recover the current cluster, whether or not it is running:",
             "    kvctl cluster recover",
@@ -195,8 +195,8 @@ public final class RecoverClusterCommand implements Callable<Integer> {
     }
 
     /**
-     * Saves the data of the responding nodes, and prints the steps that need the other machines. Returns a nonzero exit
-     * code, because the cluster is not recovered until the user has taken them.
+     * Saves the data of the responding nodes, and prints the steps that need the other machines. Returns an exit code
+     * that is not retryable, because the cluster is not recovered until the user has taken them.
      */
     private int saveDeployedCluster(ClusterState view, RemainingData data) throws IOException {
         DeployedRecovery recovery = new DeployedRecovery(shell, view);
@@ -209,7 +209,7 @@ public final class RecoverClusterCommand implements Callable<Integer> {
         for (int i = 0; i < steps.size(); i++) {
             shell.output().printWarning(Text.of(i + 1, ". ", steps.get(i)));
         }
-        return ExitCode.NO_QUORUM.code();
+        return ExitCode.EXPECTATION.code();
     }
 
     private RowWriter openResult() {
