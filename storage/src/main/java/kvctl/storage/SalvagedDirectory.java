@@ -8,9 +8,10 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import kvctl.platform.HardStateSlots;
 import kvctl.raft.Entry;
@@ -45,11 +46,19 @@ public final class SalvagedDirectory {
     private final @Nullable StorageIdentity identity;
     private final long incarnation;
     private final boolean isIncarnationConfirmed;
-    private final SalvagedLogs logs;
+    private final SortedMap<Integer, LogExtent> extents = new TreeMap<>();
     private final SalvagedTables tables;
     private final SalvageEngine engine;
     private final boolean hasAllEntries;
     private Storage storage;
+
+    /**
+     * How far a group gets in this directory alone.
+     *
+     * @param reach the last entry that follows the tables without a gap
+     * @param end the latest position that the group is known to have reached
+     */
+    public record LogExtent(LogStart reach, LogStart end) {}
 
     /**
      * Opens a directory that is not {@linkplain #needsUpgrade in an old format}.
@@ -78,15 +87,15 @@ public final class SalvagedDirectory {
             incarnation = votes == null ? expectedIncarnation : votes.dataDirectoryIncarnation();
         }
         long mark = metadata.readSyncedWalPosition();
-        logs = readLogs(mark);
+        SalvagedLogs logs = readLogs(mark);
         isIncarnationConfirmed = identity != null || !logs.groupIds().isEmpty();
-        hasAllEntries = checkLogs(mark);
-        tables = logsReach(commits.getFirst(), commits.getLast()) ? commits.getFirst() : commits.getLast();
+        hasAllEntries = checkLogs(logs, mark);
+        tables = logsReach(logs, commits.getFirst(), commits.getLast()) ? commits.getFirst() : commits.getLast();
         if (tables.metaRows().isEmpty()) {
             onDamage.accept(dir.resolve("env") + " has no readable tables");
         }
         engine = new SalvageEngine(tables);
-        groupIds().forEach(this::discardDamagedTablesIfLogged);
+        listGroups(logs, tables).forEach(groupId -> extents.put(groupId, measureLog(logs, groupId)));
         storage = Storage.openSalvaged(dir, engine, metadata);
     }
 
@@ -101,7 +110,7 @@ public final class SalvagedDirectory {
                 dir.resolve("journal"), StorageConfig.DEFAULT.segmentBytes(), incarnation, mark, onDamage);
     }
 
-    private boolean checkLogs(long mark) {
+    private boolean checkLogs(SalvagedLogs logs, long mark) {
         if (votes == null || votes.dataDirectoryIncarnation() != incarnation) {
             onDamage.accept(dir.resolve(HardStateSlots.FILE_NAME) + " is corrupt or missing");
         } else if (votes.replicaRecords().isEmpty()) {
@@ -145,18 +154,27 @@ public final class SalvagedDirectory {
     }
 
     /** Returns whether the logs have all entries between two commits. */
-    private boolean logsReach(SalvagedTables from, SalvagedTables to) {
-        return listGroups(to).stream().allMatch(groupId -> {
+    private boolean logsReach(SalvagedLogs logs, SalvagedTables from, SalvagedTables to) {
+        return listGroups(logs, to).stream().allMatch(groupId -> {
             LogStart start = findApplied(from, groupId);
             return start.index() + logs.entriesAfter(groupId, start).size()
                     >= findApplied(to, groupId).index();
         });
     }
 
+    private LogExtent measureLog(SalvagedLogs logs, int groupId) {
+        LogStart applied = findApplied(tables, groupId);
+        List<Entry> entries = logs.entriesAfter(groupId, applied);
+        LogStart reach = entries.isEmpty()
+                ? applied
+                : new LogStart(entries.getLast().index(), entries.getLast().term());
+        return new LogExtent(reach, Collections.max(List.of(reach, logs.findEnd(groupId)), SalvagedLogs.BY_POSITION));
+    }
+
     /** Makes a group start from its first entry, if it has unreadable rows and the log has all of its entries. */
-    private void discardDamagedTablesIfLogged(int groupId) {
+    public void discardDamagedTablesIfLogged(int groupId, MergedLog log) {
         String prefix = StorageEngine.STATE_TABLE_PREFIX + groupId + "/";
-        if (logs.entriesAfter(groupId, LogStart.INITIAL).size()
+        if (log.entriesAfter(LogStart.INITIAL).size()
                         >= findApplied(tables, groupId).index()
                 && !tables.tableNames().stream()
                         .filter(table -> table.startsWith(prefix))
@@ -166,10 +184,11 @@ public final class SalvagedDirectory {
                 meta.write(RecordCodec.encodeGroupKey(GROUP_ROW, groupId), Tombstone.VALUE);
                 meta.write(RecordCodec.encodeGroupKey(APPLIED_ROW, groupId), Tombstone.VALUE);
             });
+            storage = Storage.openSalvaged(dir, engine, metadata);
         }
     }
 
-    private SortedSet<Integer> listGroups(SalvagedTables commit) {
+    private SortedSet<Integer> listGroups(SalvagedLogs logs, SalvagedTables commit) {
         SortedSet<Integer> ids = new TreeSet<>(logs.groupIds());
         commit.metaRows().keySet().stream()
                 .filter(key -> key.length == 5 && key[0] == GROUP_ROW)
@@ -177,8 +196,9 @@ public final class SalvagedDirectory {
         return ids;
     }
 
-    public SortedSet<Integer> groupIds() {
-        return listGroups(tables);
+    /** Returns the ids of the groups in ascending order. */
+    public Set<Integer> groupIds() {
+        return extents.keySet();
     }
 
     /** Returns the owner of the directory, or null if neither the votes nor the tables can be read. */
@@ -205,37 +225,33 @@ public final class SalvagedDirectory {
         return new LogStart(group.lastApplied(), group.lastAppliedTerm());
     }
 
-    /** Returns the entries that can be applied to a group's tables. */
-    public List<Entry> findUnappliedEntries(int groupId) {
-        return logs.entriesAfter(groupId, findApplied(groupId));
+    public LogExtent logExtent(int groupId) {
+        return extents.get(groupId);
     }
 
-    /** Frees the memory of the entries. The other methods that read the logs must not be called afterwards. */
-    public void releaseEntries() {
-        logs.clear();
+    /**
+     * Adds the readable entries to the logs of their groups. It reads the files again, so that a directory takes no memory
+     * for entries until it is known to belong to the cluster.
+     */
+    public void addEntriesTo(Map<Integer, MergedLog> logsByGroup) {
+        SalvagedLogs logs = readLogs(0);
+        for (int groupId : groupIds()) {
+            MergedLog log = logsByGroup.computeIfAbsent(groupId, _ -> new MergedLog());
+            log.addCommitted(findApplied(tables, groupId));
+            log.addCommitted(logs.findStart(groupId));
+            logs.allEntries(groupId).forEach(entry -> log.add(entry, !logs.isCorrected()));
+        }
     }
 
-    /** Reads the logs again, and passes each readable entry and its group to the consumer. There may be gaps. */
-    public void forEachEntry(BiConsumer<Integer, Entry> consumer) {
-        SalvagedLogs all = readLogs(0);
-        all.groupIds().forEach(groupId -> all.allEntries(groupId).forEach(entry -> consumer.accept(groupId, entry)));
-    }
-
-    /** Returns whether the log of a group has entries that have not been applied. */
-    public boolean isBehindLog(int groupId) {
-        LogStart applied = findApplied(groupId);
-        return !applied.equals(Collections.max(List.of(applied, logs.findEnd(groupId)), SalvagedLogs.BY_POSITION));
-    }
-
-    /** Returns whether a replica may have acknowledged entries that have not been applied to its tables. */
+    /** Returns whether a replica may have acknowledged entries after the {@linkplain LogExtent#end end} of its log. */
     public boolean mayHaveLostEntries(int groupId) {
         HardStateFile.ReplicaRecord stored = votes == null ? null : votes.replicaRecord(groupId);
-        return !hasAllEntries || (stored != null && stored.recovering()) || isBehindLog(groupId);
+        return !hasAllEntries || (stored != null && stored.recovering());
     }
 
-    /** Returns whether checksums confirm that the applied state is the one that the node would have. */
+    /** Returns whether checksums confirm that the tables are those that the node has written. */
     public boolean isVerified() {
-        return tables.isVerified() && !logs.isCorrected();
+        return tables.isVerified();
     }
 
     public long replicaId(int groupId) {

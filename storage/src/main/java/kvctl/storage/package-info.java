@@ -20,7 +20,8 @@
  *       stages and installs them.
  *   <dt>Salvage
  *   <dd>{@link kvctl.storage.SalvagedDirectory} reads a damaged directory without changing it, through
- *       {@code SalvageEngine}, {@code SalvagedTables} and {@code SalvagedLogs}.
+ *       {@code SalvageEngine}, {@code SalvagedTables} and {@code SalvagedLogs}. {@link kvctl.storage.MergedLog} merges
+ *       the logs of several directories.
  *   <dt>Simulation
  *   <dd>{@link kvctl.storage.MemoryDisk} replaces the files and the engine, and {@code SimulatedWorker} replaces the
  *       background thread.

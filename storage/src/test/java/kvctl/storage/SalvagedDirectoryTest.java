@@ -9,12 +9,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
+import kvctl.raft.RaftStore.LogStart;
 import kvctl.raft.RaftStore.RaftStateUpdate;
 import kvctl.storage.common.SalvageCursor;
 import kvctl.storage.common.StorageException;
@@ -73,6 +76,16 @@ final class SalvagedDirectoryTest extends DiskFixture {
         return new SalvagedDirectory(dir, 0, Set.of(), damage::add);
     }
 
+    private static MergedLog readLog(SalvagedDirectory salvaged) {
+        Map<Integer, MergedLog> logs = new HashMap<>();
+        salvaged.addEntriesTo(logs);
+        return logs.get(1);
+    }
+
+    private static List<Entry> findUnappliedEntries(SalvagedDirectory salvaged) {
+        return readLog(salvaged).entriesAfter(salvaged.findApplied(1));
+    }
+
     private List<String> readKeys(SalvagedDirectory salvaged, String from, String to) {
         List<String> keys = new ArrayList<>();
         SalvageCursor cursor = salvaged.openCursor(1, "kv", bytes(from), bytes(to));
@@ -94,7 +107,7 @@ final class SalvagedDirectoryTest extends DiskFixture {
         assertThat(readKeys(salvaged, "", "z")).isEqualTo(KEYS);
         assertThat(hasGap).isFalse();
         assertThat(salvaged.groupIds()).hasSize(200);
-        assertThat(salvaged.findUnappliedEntries(1)).hasSize(3);
+        assertThat(findUnappliedEntries(salvaged)).hasSize(3);
         assertThat(salvaged.mayHaveLostEntries(2)).isFalse();
         assertThat(salvaged.isVerified()).isTrue();
         assertThat(damage).isEmpty();
@@ -110,8 +123,9 @@ final class SalvagedDirectoryTest extends DiskFixture {
 
         assertThat(readKeys(salvaged, "", "z")).isEqualTo(KEYS);
         assertThat(hasGap).isFalse();
-        assertThat(salvaged.findUnappliedEntries(1).get(1).command()).isEqualTo(bytes("entry-12"));
-        assertThat(salvaged.isVerified()).isFalse();
+        assertThat(findUnappliedEntries(salvaged).get(1).command()).isEqualTo(bytes("entry-12"));
+        MergedLog log = readLog(salvaged);
+        assertThat(log.entries()).noneMatch(log::isVerified);
         assertThat(damage).hasSize(2);
         assertThat(dir.resolve(TABLES)).hasBinaryContent(before);
     }
@@ -137,11 +151,11 @@ final class SalvagedDirectoryTest extends DiskFixture {
         fill(1);
         invert("journal/0", "entry-12", 1, 1);
         SalvagedDirectory salvaged = salvage();
-        List<Long> indexes = new ArrayList<>();
-        salvaged.forEachEntry((groupId, entry) -> indexes.add(entry.index()));
 
-        assertThat(indexes).containsExactly(11L, 13L);
-        assertThat(salvaged.findUnappliedEntries(1)).hasSize(1);
+        assertThat(readLog(salvaged).entries()).extracting(Entry::index).containsExactly(11L, 13L);
+        assertThat(findUnappliedEntries(salvaged)).hasSize(1);
+        assertThat(salvaged.logExtent(1))
+                .isEqualTo(new SalvagedDirectory.LogExtent(new LogStart(11, 1), new LogStart(13, 1)));
         assertThat(salvaged.mayHaveLostEntries(1)).isTrue();
     }
 
@@ -165,10 +179,8 @@ final class SalvagedDirectoryTest extends DiskFixture {
         Files.delete(dir.resolve("promises"));
         Files.delete(dir.resolve(TABLES));
         SalvagedDirectory salvaged = new SalvagedDirectory(dir, incarnation, Set.of(), damage::add);
-        List<Long> indexes = new ArrayList<>();
-        salvaged.forEachEntry((groupId, entry) -> indexes.add(entry.index()));
 
-        assertThat(indexes).containsExactly(11L, 12L, 13L);
+        assertThat(readLog(salvaged).entries()).extracting(Entry::index).containsExactly(11L, 12L, 13L);
         assertThat(salvaged.incarnation()).isEqualTo(incarnation);
         assertThat(new SalvagedDirectory(dir, incarnation + 1, Set.of(), damage::add).incarnation())
                 .isZero();

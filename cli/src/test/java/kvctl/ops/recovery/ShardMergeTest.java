@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import kvctl.node.kv.LoggedCommands;
 import kvctl.node.kv.LoggedWrites;
 import kvctl.protocol.Response;
 import org.jspecify.annotations.Nullable;
@@ -62,14 +63,18 @@ final class ShardMergeTest {
         }
 
         @Override
-        public boolean includes(int groupId, LoggedWrites.Write write) {
-            return write.index() <= version;
+        public boolean includes(LoggedCommands.Position entry) {
+            return entry.index() <= version;
         }
 
         @Override
-        public boolean saveSessions(SessionWriter out) {
+        public boolean readSessions(SessionConsumer out) {
             return true;
         }
+    }
+
+    private static LoggedCommands.Position at(long index) {
+        return new LoggedCommands.Position(1, 1, index);
     }
 
     private static String read(ShardMerge merge) throws IOException {
@@ -109,12 +114,10 @@ final class ShardMergeTest {
     @Test
     void partialCopyAndLogSupplyOnlyLaterWrites() throws IOException {
         ShardMerge merge = new ShardMerge(List.of(new Copy("a1 c3 d4", 5, false), new Copy("? a6 ? b2 ?", 0, false)));
-        merge.addLoggedWrites(
-                1,
-                Map.of(
-                        "c".getBytes(UTF_8), new LoggedWrites.Write(1, 7, null, 0, false),
-                        "d".getBytes(UTF_8), new LoggedWrites.Write(1, 2, "d2".getBytes(UTF_8), 0, false),
-                        "e".getBytes(UTF_8), new LoggedWrites.Write(1, 8, "e8".getBytes(UTF_8), 0, false)));
+        merge.addLoggedWrites(Map.of(
+                "c".getBytes(UTF_8), new LoggedWrites.Write(at(7), null, 0, false),
+                "d".getBytes(UTF_8), new LoggedWrites.Write(at(2), "d2".getBytes(UTF_8), 0, false),
+                "e".getBytes(UTF_8), new LoggedWrites.Write(at(8), "e8".getBytes(UTF_8), 0, false)));
 
         assertThat(read(merge)).isEqualTo("a6 d4 e8");
     }

@@ -15,7 +15,8 @@ final class SurvivingVotersTest {
     private static final Members THREE = Members.ofInitialVoters(List.of(1, 2, 3));
 
     private static OfflineNode.Replica createReplica(int nodeId, Members members, long lastIndex) {
-        return new OfflineNode.Replica(1, new Member(nodeId, 0), members, new LogStart(lastIndex, 1), false, List.of());
+        LogStart last = new LogStart(lastIndex, 1);
+        return new OfflineNode.Replica(1, new Member(nodeId, 0), members, last, last, false, List.of());
     }
 
     private static SurvivingVoters of(OfflineNode.Replica... replicas) {
@@ -45,11 +46,23 @@ final class SurvivingVotersTest {
         OfflineNode.Replica survivor = createReplica(1, THREE, 5);
         LogStart last = new LogStart(3, 1);
         for (OfflineNode.Replica other : List.of(
-                new OfflineNode.Replica(1, new Member(2, 7), THREE, last, false, List.of()),
-                new OfflineNode.Replica(1, new Member(2, 0), THREE, last, true, List.of()))) {
+                new OfflineNode.Replica(1, new Member(2, 7), THREE, last, last, false, List.of()),
+                new OfflineNode.Replica(1, new Member(2, 0), THREE, last, last, true, List.of()))) {
             assertThat(of(survivor, other).isMajority()).isFalse();
             assertThat(of(survivor, other).provesComplete(survivor)).isFalse();
         }
+    }
+
+    @Test
+    void completeReplicaReachesTheEndOfEveryLog() {
+        OfflineNode.Replica stuck = new OfflineNode.Replica(
+                1, new Member(2, 0), THREE, new LogStart(3, 1), new LogStart(6, 1), false, List.of());
+        OfflineNode.Replica shorter = createReplica(1, THREE, 5);
+        OfflineNode.Replica whole = createReplica(1, THREE, 6);
+        assertThat(of(shorter, stuck).provesComplete(shorter)).isFalse();
+        assertThat(of(shorter, stuck, createReplica(3, THREE, 5)).provesComplete(shorter))
+                .isFalse();
+        assertThat(of(whole, stuck).provesComplete(whole)).isTrue();
     }
 
     @Test

@@ -86,7 +86,12 @@ final class SessionTable {
     }
 
     private static Request.WriteId toRequestIdInSession(Request.WriteId named, long sessionMs) {
-        return new Request.WriteId(sessionMs, named.sessionRandom(), named.what() + 1, 0);
+        return new Request.WriteId(sessionMs, named.sessionRandom(), toSequenceNumber(named), 0);
+    }
+
+    /** Returns the sequence number of a write with an idempotency key in the session that it gets. */
+    static long toSequenceNumber(Request.WriteId named) {
+        return named.what() + 1;
     }
 
     /** Returns the session to which a request id belongs, or null if the shard has no such session. */

@@ -31,7 +31,8 @@ public final class SalvagedLogs {
     private boolean isIntact;
     private boolean isCorrected;
 
-    private record LinkedEntry(long prevLogTerm, Entry entry) {}
+    /** An entry with the term of the entry before it. */
+    public record LinkedEntry(long prevLogTerm, Entry entry) {}
 
     private static final class GroupLog {
         final NavigableMap<Long, LinkedEntry> entries = new TreeMap<>();
@@ -65,21 +66,20 @@ public final class SalvagedLogs {
         return isCorrected;
     }
 
-    /** Drops all entries. */
-    public void clear() {
-        groups.clear();
-    }
-
     public Set<Integer> groupIds() {
         return groups.keySet();
     }
 
     /** Returns the entries that follow a position without a gap. */
     public List<Entry> entriesAfter(int groupId, LogStart position) {
+        return followLinks(logOf(groupId).entries, position);
+    }
+
+    /** Returns the entries of a log, given by index, that follow a position without a gap. */
+    public static List<Entry> followLinks(NavigableMap<Long, LinkedEntry> log, LogStart position) {
         List<Entry> entries = new ArrayList<>();
         LogStart last = position;
-        for (LinkedEntry next :
-                logOf(groupId).entries.tailMap(position.index(), false).values()) {
+        for (LinkedEntry next : log.tailMap(position.index(), false).values()) {
             if (next.entry().index() != last.index() + 1 || next.prevLogTerm() != last.term()) {
                 break;
             }
@@ -90,8 +90,13 @@ public final class SalvagedLogs {
     }
 
     /** Returns all entries of a group in order. There may be gaps between them. */
-    public List<Entry> allEntries(int groupId) {
-        return logOf(groupId).entries.values().stream().map(LinkedEntry::entry).toList();
+    public List<LinkedEntry> allEntries(int groupId) {
+        return List.copyOf(logOf(groupId).entries.values());
+    }
+
+    /** Returns the last entry that a group has compacted or replaced by a snapshot. */
+    public LogStart findStart(int groupId) {
+        return logOf(groupId).committed;
     }
 
     /** Returns the latest position that a group's log is known to have reached. */

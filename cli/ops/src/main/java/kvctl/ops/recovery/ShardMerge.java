@@ -19,11 +19,9 @@ import org.jspecify.annotations.Nullable;
 final class ShardMerge {
     private final List<ShardSource> sources;
     private final List<Response.@Nullable Row> heads = new ArrayList<>();
-    private final NavigableMap<byte[], Logged> logged = new TreeMap<>(Arrays::compareUnsigned);
+    private final NavigableMap<byte[], LoggedWrites.Write> logged = new TreeMap<>(Arrays::compareUnsigned);
     private boolean hasAllWrites = true;
     private boolean hasGaps;
-
-    private record Logged(int groupId, LoggedWrites.Write write) {}
 
     /** Creates the merge of copies that are ordered from the newest to the oldest. */
     ShardMerge(List<ShardSource> sources) throws IOException {
@@ -33,9 +31,9 @@ final class ShardMerge {
         }
     }
 
-    /** Adds the writes in a group's logs. They replace those of the groups that were added earlier. */
-    void addLoggedWrites(int groupId, Map<byte[], LoggedWrites.Write> writes) {
-        writes.forEach((key, write) -> logged.put(key, new Logged(groupId, write)));
+    /** Adds the latest write to each key in the logs. */
+    void addLoggedWrites(Map<byte[], LoggedWrites.Write> writes) {
+        logged.putAll(writes);
     }
 
     /** Returns the next key, or null after the last one. */
@@ -88,27 +86,23 @@ final class ShardMerge {
             }
         }
         hasAllWrites &= decider != null && decider.hasAllWrites();
-        Logged entry = logged.remove(key);
-        if (entry == null
-                || (decider != null && includes(decider, entry))
-                || (result != null && entry.write().isIfAbsent())) {
+        LoggedWrites.Write entry = logged.remove(key);
+        if (entry == null || (decider != null && includes(decider, entry)) || (result != null && entry.isIfAbsent())) {
             return result;
         }
-        byte[] value = entry.write().value();
-        return value == null
-                ? null
-                : new Response.Row(key, value, 1, entry.write().ttlMs());
+        byte[] value = entry.value();
+        return value == null ? null : new Response.Row(key, value, 1, entry.ttlMs());
     }
 
     /** Returns whether a copy reflects a logged write. A backup has no log position, so an older copy tells for it. */
-    private boolean includes(ShardSource copy, Logged entry) {
-        return copy.includes(entry.groupId(), entry.write())
+    private boolean includes(ShardSource copy, LoggedWrites.Write entry) {
+        return copy.includes(entry.position())
                 || (copy instanceof ShardSource.InBackup
                         && sources.stream()
                                 .anyMatch(other -> other instanceof ShardSource.OnDisk disk
                                         && disk.isWhole()
                                         && disk.version() <= copy.version()
-                                        && disk.includes(entry.groupId(), entry.write())));
+                                        && disk.includes(entry.position())));
     }
 
     private static boolean isLater(Response.Row row, ShardSource decider, Response.@Nullable Row decided) {

@@ -3,7 +3,7 @@ package kvctl.ops.recovery;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -11,7 +11,9 @@ import java.util.Set;
 import java.util.SortedMap;
 import kvctl.cluster.view.ShardCopies;
 import kvctl.node.OfflineNode;
+import kvctl.node.kv.LoggedCommands;
 import kvctl.node.kv.LoggedWrites;
+import kvctl.node.kv.SalvagedSessions;
 import kvctl.node.kv.SalvagedShard;
 import kvctl.ops.KeyProgress;
 import kvctl.ops.OperationContext;
@@ -20,8 +22,10 @@ import kvctl.ops.backup.BackupShardReader;
 import kvctl.ops.backup.BackupWriter;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
+import kvctl.protocol.SavedSessions;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
+import kvctl.storage.MergedLog;
 import org.jspecify.annotations.Nullable;
 
 /** Saves each shard from its newest copy, or from a {@link ShardMerge} of all copies if that one may not be complete. */
@@ -34,8 +38,8 @@ final class ShardSalvage implements AutoCloseable {
     private final @Nullable FallbackBackup backup;
     private final @Nullable BackupShardReader backupReader;
     private final KeyProgress progress;
-    private final LoggedWrites loggedWrites = new LoggedWrites();
-    private final Set<Integer> nodesWithLoggedWrites = new HashSet<>();
+    private final Map<Integer, MergedLog> logs;
+    private final Map<Integer, LoggedCommands> decodedLogs = new HashMap<>();
     private final List<Integer> shardsWithGaps = new ArrayList<>();
     private List<ShardCopies.Replica> replicas;
 
@@ -43,6 +47,7 @@ final class ShardSalvage implements AutoCloseable {
      * Prepares the salvage.
      *
      * @param disks the disks of this cluster by node id
+     * @param logs their logs by group id
      * @param replicas their replicas that hold data
      * @param backup a backup of this cluster, or null
      */
@@ -50,11 +55,13 @@ final class ShardSalvage implements AutoCloseable {
             OperationContext context,
             ShardMap map,
             Map<Integer, OfflineNode> disks,
+            Map<Integer, MergedLog> logs,
             List<ShardCopies.Replica> replicas,
             @Nullable FallbackBackup backup) {
         this.context = context;
         this.map = map;
         this.disks = disks;
+        this.logs = logs;
         this.replicas = replicas;
         this.backup = backup;
         this.backupReader = backup == null ? null : new BackupShardReader(backup.file(), backup.summary());
@@ -114,32 +121,40 @@ final class ShardSalvage implements AutoCloseable {
 
     private ShardSource.OnDisk open(ShardCopies.Copy copy, boolean isWhole) {
         OfflineNode disk = disks.get(copy.replica().nodeId());
-        SalvagedShard keys =
-                disk.openKeys(copy.replica().groupId(), copy.status().shardId());
+        SalvagedShard keys = disk.openKeys(
+                copy.replica().groupId(), copy.replica().index(), copy.status().shardId());
         return new ShardSource.OnDisk(disk, copy, copy.describeSource(map), isWhole, keys.version(), keys);
     }
 
     /** Writes a copy, and returns false if it has turned out to be damaged. The shard must then be written again. */
     private boolean saveIntactCopy(ShardCopies.Copy copy, BackupWriter out) throws IOException {
-        List<ShardSource> sources = List.of(open(copy, true));
-        if (!saveStart(copy.status().shardId(), sources, out)) {
+        ShardSource source = open(copy, true);
+        out.write(new BackupBlock.ShardStart(copy.status().shardId(), source.version()));
+        if (!source.readSessions(out::writeSessions)) {
             return false;
         }
-        ShardMerge merge = new ShardMerge(sources);
+        ShardMerge merge = new ShardMerge(List.of(source));
         saveRows(merge, out, true);
         return merge.hasAllWrites();
     }
 
     private void saveMerged(int shard, ShardCopies.@Nullable Copy newest, BackupWriter out) throws IOException {
         List<ShardSource> sources = openAllCopies(shard);
-        boolean hasAllSessions = saveStart(shard, sources, out);
+        boolean usesLogs = isAnyDiskDamaged();
+        LoggedWrites logged =
+                new LoggedWrites(shard, usesLogs ? decodeLogs(findLatestOwners(shard, newest)) : List.of());
+        SalvagedSessions sessions = new SalvagedSessions(shard);
+        boolean hasAllSessions = mergeSessions(shard, sources, sessions, logged);
+        long version = sources.stream().mapToLong(ShardSource::version).max().orElse(0);
         ShardMerge merge = new ShardMerge(sources);
-        for (int groupId : findLatestOwners(shard, newest)) {
-            merge.addLoggedWrites(groupId, readLogsOfDamagedDisks().find(groupId, shard));
+        merge.addLoggedWrites(logged.resolve(sessions, version + 1));
+        out.write(new BackupBlock.ShardStart(shard, version));
+        for (SavedSessions page : sessions.toPages()) {
+            out.writeSessions(page);
         }
         long keys = saveRows(merge, out, false);
-        if (merge.hasGaps() && !nodesWithLoggedWrites.containsAll(findDamagedNodes())) {
-            saveMerged(shard, newest, out); // The damage was found only now, and the disk's log may make up for it.
+        if (!merge.hasAllWrites() && !usesLogs && isAnyDiskDamaged()) {
+            saveMerged(shard, newest, out); // The damage was found only now, and the logs may make up for it.
         } else if (merge.hasGaps() && keys == 0) {
             out.write(new BackupBlock.MissingShard(shard));
         } else if (!merge.hasAllWrites() || !hasAllSessions) {
@@ -167,19 +182,17 @@ final class ShardSalvage implements AutoCloseable {
         return groupIds;
     }
 
-    private List<Integer> findDamagedNodes() {
-        return disks.keySet().stream()
-                .filter(nodeId -> !disks.get(nodeId).damage().isEmpty())
-                .toList();
+    private boolean isAnyDiskDamaged() {
+        return disks.values().stream().anyMatch(disk -> !disk.damage().isEmpty());
     }
 
-    private LoggedWrites readLogsOfDamagedDisks() {
-        for (int nodeId : findDamagedNodes()) {
-            if (nodesWithLoggedWrites.add(nodeId)) {
-                disks.get(nodeId).addLoggedWrites(loggedWrites);
-            }
-        }
-        return loggedWrites;
+    private List<LoggedCommands> decodeLogs(Set<Integer> groupIds) {
+        return groupIds.stream()
+                .filter(groupId -> groupId != ShardMap.CONTROLLER && logs.containsKey(groupId))
+                .map(groupId -> decodedLogs.computeIfAbsent(
+                        groupId,
+                        _ -> new LoggedCommands(groupId, logs.get(groupId).entries())))
+                .toList();
     }
 
     /** Returns the whole copies of a shard from the newest to the oldest, followed by the partial ones. */
@@ -252,17 +265,25 @@ final class ShardSalvage implements AutoCloseable {
                 replica.nodeId(), replica.groupId(), replica.term(), replica.index(), replica.hasAllWrites(), shards);
     }
 
-    /** Writes the start and the sessions of a shard, and returns whether the sessions reflect all writes. */
-    private boolean saveStart(int shard, List<ShardSource> sources, BackupWriter out) throws IOException {
-        out.write(new BackupBlock.ShardStart(
-                shard, sources.stream().mapToLong(ShardSource::version).max().orElse(0)));
-        ShardSource.SessionWriter sessions = new ShardSource.SessionWriter(out);
+    /**
+     * Checks the logged writes against the sessions of every copy, and merges those of the copies up to the first one that
+     * can read them all. It returns whether the merged sessions reflect all writes.
+     */
+    private static boolean mergeSessions(
+            int shard, List<ShardSource> sources, SalvagedSessions merged, LoggedWrites logged) throws IOException {
+        ShardSource firstReadable = null;
         for (ShardSource source : sources) {
-            if (source.saveSessions(sessions)) {
-                return source.hasAllWrites();
+            List<SavedSessions> pages = new ArrayList<>();
+            boolean isReadable = source.readSessions(pages::add);
+            SalvagedSessions own = new SalvagedSessions(shard);
+            pages.forEach(own::add);
+            logged.checkAgainst(own, source::includes);
+            if (firstReadable == null) {
+                pages.forEach(merged::add);
+                firstReadable = isReadable ? source : null;
             }
         }
-        return false;
+        return firstReadable != null && firstReadable.hasAllWrites();
     }
 
     /** Writes the keys in pages, and returns their number. */

@@ -5,12 +5,11 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import kvctl.cluster.view.ShardCopies;
 import kvctl.node.OfflineNode;
-import kvctl.node.kv.LoggedWrites;
+import kvctl.node.kv.LoggedCommands;
 import kvctl.node.kv.SalvagedShard;
 import kvctl.node.kv.ShardSnapshot;
 import kvctl.ops.backup.BackupBlock;
 import kvctl.ops.backup.BackupShardReader;
-import kvctl.ops.backup.BackupWriter;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
 import kvctl.protocol.SavedSessions;
@@ -27,11 +26,11 @@ interface ShardSource {
     /** Returns whether the copy is known to reflect all acknowledged writes. */
     boolean hasAllWrites();
 
-    /** Returns whether the copy is known to reflect a logged write of a group. */
-    boolean includes(int groupId, LoggedWrites.Write write);
+    /** Returns whether the copy is known to reflect a log entry. */
+    boolean includes(LoggedCommands.Position entry);
 
-    /** Writes the client sessions after the last one that was written, and returns false if some are unreadable. */
-    boolean saveSessions(SessionWriter out) throws IOException;
+    /** Reads the client sessions, before the first key. It returns false if some are unreadable. */
+    boolean readSessions(SessionConsumer out) throws IOException;
 
     /** Returns the next key, or null after the last one. */
     Response.@Nullable Row next() throws IOException;
@@ -39,21 +38,9 @@ interface ShardSource {
     /** Returns whether the last call of {@link #next} may have passed over keys of the shard. */
     boolean followsGap();
 
-    /** Writes the sessions of one shard, which may come from several copies. */
-    final class SessionWriter {
-        private final BackupWriter out;
-        private SavedSessions.Id last = SavedSessions.Id.ZERO;
-
-        SessionWriter(BackupWriter out) {
-            this.out = out;
-        }
-
-        private void write(SavedSessions saved) throws IOException {
-            out.writeSessions(saved);
-            last = saved.sessions().isEmpty()
-                    ? last
-                    : saved.sessions().getLast().id();
-        }
+    /** Receives the sessions of a copy in pages. */
+    interface SessionConsumer {
+        void accept(SavedSessions page) throws IOException;
     }
 
     /**
@@ -71,19 +58,24 @@ interface ShardSource {
         }
 
         @Override
-        public boolean includes(int groupId, LoggedWrites.Write write) {
+        public boolean includes(LoggedCommands.Position entry) {
             ShardCopies.Replica replica = copy.replica();
-            return hasAllWrites() || (groupId == replica.groupId() && !write.isAfter(replica.term(), replica.index()));
+            return hasAllWrites()
+                    || (entry.groupId() == replica.groupId() && !entry.isAfter(replica.term(), replica.index()));
         }
 
         @Override
-        public boolean saveSessions(SessionWriter out) throws IOException {
-            try (ShardSnapshot snapshot =
-                    disk.openShard(copy.replica().groupId(), copy.status().shardId())) {
+        public boolean readSessions(SessionConsumer out) throws IOException {
+            try (ShardSnapshot snapshot = disk.openShard(
+                    copy.replica().groupId(),
+                    copy.replica().index(),
+                    copy.status().shardId())) {
+                SavedSessions.Id last = SavedSessions.Id.ZERO;
                 for (boolean hasMore = snapshot != null; hasMore; ) {
-                    ShardSnapshot.SessionPage page = snapshot.readSessions(out.last, Limits.TARGET_PAGE_BYTES / 4);
-                    out.write(page.saved());
+                    ShardSnapshot.SessionPage page = snapshot.readSessions(last, Limits.TARGET_PAGE_BYTES / 4);
+                    out.accept(page.saved());
                     hasMore = page.hasMore();
+                    last = hasMore ? page.saved().sessions().getLast().id() : last;
                 }
                 return snapshot != null;
             } catch (StorageException e) {
@@ -134,19 +126,15 @@ interface ShardSource {
         }
 
         @Override
-        public boolean includes(int groupId, LoggedWrites.Write write) {
+        public boolean includes(LoggedCommands.Position entry) {
             return false;
         }
 
         @Override
-        public boolean saveSessions(SessionWriter out) throws IOException {
+        public boolean readSessions(SessionConsumer out) throws IOException {
             BackupBlock block = in.next();
             for (; block instanceof BackupBlock.Sessions sessions; block = in.next()) {
-                out.write(new SavedSessions(
-                        sessions.saved().floor(),
-                        sessions.saved().sessions().stream()
-                                .filter(session -> session.id().compareTo(out.last) > 0)
-                                .toList()));
+                out.accept(sessions.saved());
             }
             accept(block);
             return true;

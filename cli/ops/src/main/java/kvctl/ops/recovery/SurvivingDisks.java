@@ -28,6 +28,7 @@ import kvctl.ops.OperationContext;
 import kvctl.ops.backup.BackupWriter;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
+import kvctl.storage.MergedLog;
 import kvctl.storage.common.StorageException;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -51,6 +52,7 @@ final class SurvivingDisks implements AutoCloseable {
     private final Set<Integer> staleNodeIds = new HashSet<>();
 
     private final List<String> warnings = new ArrayList<>();
+    private Map<Integer, MergedLog> logs = Map.of();
     private long lifetimeId;
 
     private SurvivingDisks(OperationContext context, ClusterDir dir, Topology topology) throws IOException {
@@ -71,6 +73,7 @@ final class SurvivingDisks implements AutoCloseable {
                 disks.readNode(node);
             }
             disks.checkOrigins();
+            disks.logs = OfflineNode.applyLogs(disks.disks.values(), context.cancellation()::throwIfCancelled);
             return disks;
         } catch (IOException | RuntimeException e) {
             disks.close();
@@ -234,7 +237,7 @@ final class SurvivingDisks implements AutoCloseable {
      * @param backup a backup of this cluster that supplies what the disks have lost, or null
      */
     List<Integer> saveShards(BackupWriter out, @Nullable FallbackBackup backup) throws IOException {
-        try (ShardSalvage salvage = new ShardSalvage(context, shardMap(), disks, findCandidates(), backup)) {
+        try (ShardSalvage salvage = new ShardSalvage(context, shardMap(), disks, logs, findCandidates(), backup)) {
             return salvage.save(out);
         }
     }
@@ -249,7 +252,7 @@ final class SurvivingDisks implements AutoCloseable {
                         replica.groupId(),
                         replica.lastEntry().term(),
                         replica.lastEntry().index(),
-                        disks.get(replica.member().nodeId()).isVerified()
+                        disks.get(replica.member().nodeId()).isVerified(replica.groupId())
                                 && new SurvivingVoters(replicas, replica.groupId(), staleNodeIds)
                                         .provesComplete(replica),
                         replica.shards()))

@@ -6,26 +6,28 @@ import java.util.Set;
 import java.util.function.Predicate;
 import kvctl.node.OfflineNode;
 import kvctl.raft.Members;
+import kvctl.raft.RaftStore.LogStart;
 import org.jspecify.annotations.Nullable;
 
 /** The voters of a group that still have everything that they acknowledged, according to the group's newest log. */
 final class SurvivingVoters {
+    private static final Comparator<LogStart> BY_POSITION =
+            Comparator.comparingLong(LogStart::term).thenComparingLong(LogStart::index);
+
+    private final List<OfflineNode.Replica> replicas;
     private final List<Members.Member> intact;
     private final OfflineNode.@Nullable Replica newest;
 
     /** Examines a group. The replicas on {@code excludedNodeIds} do not count as survivors. */
     SurvivingVoters(List<OfflineNode.Replica> all, int groupId, Set<Integer> excludedNodeIds) {
-        List<OfflineNode.Replica> replicas =
-                all.stream().filter(replica -> replica.groupId() == groupId).toList();
+        replicas = all.stream().filter(replica -> replica.groupId() == groupId).toList();
         intact = replicas.stream()
                 .filter(replica -> !replica.isRecovering())
                 .map(OfflineNode.Replica::member)
                 .filter(member -> !excludedNodeIds.contains(member.nodeId()))
                 .toList();
         newest = replicas.stream()
-                .max(Comparator.comparingLong((OfflineNode.Replica replica) ->
-                                replica.lastEntry().term())
-                        .thenComparingLong(replica -> replica.lastEntry().index()))
+                .max(Comparator.comparing(OfflineNode.Replica::lastEntry, BY_POSITION))
                 .orElse(null);
     }
 
@@ -35,12 +37,13 @@ final class SurvivingVoters {
     }
 
     /**
-     * Returns whether a replica has every committed entry. That holds for the newest log if the lost voters are no
-     * majority, because each commit then involved a survivor.
+     * Returns whether a replica has every committed entry. That holds if it has reached the end of every log and the
+     * lost voters are no majority, because each commit then involved a survivor. The logs of lost voters count too, because
+     * they may reveal that a survivor's disk is stale.
      */
     boolean provesComplete(OfflineNode.Replica replica) {
         return holdsForEachVoterSet(voters -> voters.size() - countIntact(voters) <= voters.size() / 2)
-                && replica.lastEntry().equals(newest.lastEntry());
+                && replicas.stream().allMatch(each -> BY_POSITION.compare(each.logEnd(), replica.lastEntry()) <= 0);
     }
 
     private boolean holdsForEachVoterSet(Predicate<List<Members.Member>> condition) {
