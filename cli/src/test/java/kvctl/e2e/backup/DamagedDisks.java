@@ -5,9 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.e2e.backup.DiskLossPlan.Fate;
 import kvctl.e2e.backup.WriteHistory.StoredValue;
@@ -22,6 +25,14 @@ final class DamagedDisks {
     private final List<String> actions = new ArrayList<>();
     private final Map<String, Intact> newest = new HashMap<>();
 
+    /** The writes whose own entry is intact in some log. */
+    private final Set<Integer> loggedWrites = new HashSet<>();
+
+    /** The writes of the group with gaps that may be missing from all of its logs. */
+    private final BitSet unfilledGaps = new BitSet();
+
+    private boolean hasTablesBeforeGaps;
+
     /** The number of a write, and a place where it is intact. */
     record Intact(int write, String place) {}
 
@@ -30,6 +41,7 @@ final class DamagedDisks {
         this.plan = plan;
         this.recorded = recorded;
         this.writes = recorded.history.writes();
+        unfilledGaps.set(0, writes.size());
         RecordedCluster.copyTree(recorded.latest().root(), dir.root());
         for (String node : plan.workload().nodes()) {
             Fate fate = plan.fates().get(node);
@@ -40,6 +52,10 @@ final class DamagedDisks {
             if (fate == Fate.STALE || fate == Fate.FOREIGN) {
                 ClusterDir source = fate == Fate.STALE ? recorded.stale() : recorded.foreign();
                 RecordedCluster.copyTree(source.dataDir(node), data);
+            }
+            if (plan.hasGap(node)) {
+                ClusterDir.deleteTree(data.resolve("env"));
+                RecordedCluster.copyTree(recorded.stale().dataDir(node).resolve("env"), data.resolve("env"));
             }
             if (!fate.losesData()) {
                 damage(node, data.getParent());
@@ -55,6 +71,10 @@ final class DamagedDisks {
         List<StoredValue> journal = findValues(nodeDir, FileDamage.JOURNAL);
         removeUnfinishedFlush(nodeDir, tables);
         requireAcknowledgedValues(node, tables, journal);
+        List<StoredValue> entries = findOwnEntries(node, journal);
+        if (plan.hasGap(node)) {
+            makeGap(node, journal);
+        }
         // The files also contain garbage: overwritten rows, and the entries that a compaction has discarded.
         List<StoredValue> rows = List.copyOf(tables);
         tables.removeIf(value -> rows.stream().anyMatch(row -> overwrites(row.write(), value.write())));
@@ -69,18 +89,58 @@ final class DamagedDisks {
                 actions.add(each.apply(nodeDir, values));
             }
         }
-        boolean hasAllData = !plan.isDamaged(node, FileDamage.TABLES) && !plan.isDamaged(node, FileDamage.JOURNAL);
+        // A copied value counts only if the state machine reaches its entry. That of a retry has no effect.
+        journal.removeIf(value -> !entries.contains(value) && (plan.hasGap(node) || isRepeated(value.write())));
+        boolean hasAllData = !plan.isDamaged(node, FileDamage.TABLES)
+                && !plan.isDamaged(node, FileDamage.JOURNAL)
+                && !plan.hasGap(node);
         for (List<StoredValue> values : List.of(tables, journal)) {
             for (StoredValue value : values) {
-                if (!isDropped(node, value.write())) {
+                if (!isDropped(node, value.write()) && !mayLoseToEarlierEntry(node, value.write())) {
                     addIntact(value.write(), node + "/" + nodeDir.relativize(value.file()) + " at " + value.start());
+                    boolean isLogged = entries.contains(value);
+                    if (isLogged) {
+                        loggedWrites.add(value.write());
+                    }
                     int next = value.write() + 1;
-                    if (hasAllData && writes.get(next).value() == null && !hasOnlyReceived(node, next)) {
+                    if (writes.get(next).value() == null
+                            && (isLogged || (hasAllData && !hasOnlyReceived(node, next)))) {
                         addIntact(next, node);
                     }
                 }
             }
         }
+    }
+
+    private boolean isRepeated(int write) {
+        return recorded.history.repeatedIds().stream().anyMatch(repeated -> repeated.write() == write);
+    }
+
+    private void makeGap(String node, List<StoredValue> journal) throws IOException {
+        BitSet lost = plan.gaps().apply(node, recorded, journal);
+        actions.add(node + " has a gap at " + lost);
+        if (!plan.isDamaged(node, FileDamage.JOURNAL)) {
+            unfilledGaps.and(lost);
+            hasTablesBeforeGaps |= !plan.isDamaged(node, FileDamage.TABLES);
+        }
+    }
+
+    /** Returns the values that are in the entry of their write, rather than in a retry or in the copy of a shard. */
+    private List<StoredValue> findOwnEntries(String node, List<StoredValue> journal) {
+        Workload workload = plan.workload();
+        Set<Integer> seen = new HashSet<>();
+        List<StoredValue> entries = new ArrayList<>();
+        for (StoredValue value : journal) {
+            boolean isCopied = workload.isMoving(
+                            WriteHistory.shardOf(writes.get(value.write()).key()))
+                    && !workload.members().get("g1").contains(node)
+                    && (value.write() < recorded.backedUpWrites()
+                            || workload.phase().compareTo(MigrationPhase.HAND_OVER) < 0);
+            if (seen.add(value.write()) && !isCopied) {
+                entries.add(value);
+            }
+        }
+        return entries;
     }
 
     private List<StoredValue> findValues(Path nodeDir, String fileKind) throws IOException {
@@ -143,8 +203,25 @@ final class DamagedDisks {
                 && !workload.members().get("g1").contains(node);
     }
 
+    /** Returns whether a copied value may compete with an entry after a gap, which has no version to compare it with. */
+    private boolean mayLoseToEarlierEntry(String node, int write) {
+        return plan.gaps() != null && plan.gaps().group().equals("g1") && hasOnlyReceived(node, write);
+    }
+
     private void addIntact(int write, String place) {
         newest.merge(writes.get(write).key(), new Intact(write, place), (a, b) -> a.write() >= b.write() ? a : b);
+    }
+
+    /** Returns whether the entry of a write is intact in some log. */
+    boolean isLogged(int write) {
+        return loggedWrites.contains(write);
+    }
+
+    /** Returns whether a shard's group has gaps, but each of its entries is intact on some disk. */
+    boolean areGapsFilled(int shard) {
+        return hasTablesBeforeGaps
+                && unfilledGaps.isEmpty()
+                && plan.workload().findGroups(shard).equals(List.of(plan.gaps().group()));
     }
 
     /** Returns the newest intact write to a key. Its number is -1 if there is none. */

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * The generated faults of a cluster's disks, after which it is recovered.
  *
  * @param damage the damaged files, all on disks that otherwise survive
+ * @param gaps the gaps in the logs of a group, or null
  * @param hasBackup whether a backup from before the last round of writes is given to the command
  * @param rebuild how the new cluster is built, or null if the test ends once the keys are saved
  */
@@ -22,6 +23,7 @@ record DiskLossPlan(
         Workload workload,
         Map<String, Fate> fates,
         List<FileDamage> damage,
+        @Nullable LogGaps gaps,
         boolean hasBackup,
         @Nullable Rebuild rebuild) {
     /** The number of consecutive seeds that damage copies of the same disks. The first of them builds a new cluster. */
@@ -87,7 +89,11 @@ record DiskLossPlan(
         Workload workload = Workload.generate(Math.floorDiv(seed - 1, SEEDS_PER_WORKLOAD));
         Rebuild rebuild =
                 Math.floorMod(seed, SEEDS_PER_WORKLOAD) == 1 ? Rebuild.generate(workload.number(), random) : null;
-        Map<String, Fate> fates = drawFates(workload, rebuild != null || random.nextInt(4) > 0, random);
+        // Different gaps fill each other only if several disks remain. A full disk needs a node that can still run.
+        boolean hasDifferentGaps = seed % 5 == 0;
+        boolean hasCommonGap = seed % 7 == 0 && (rebuild == null || rebuild.freeMib() == null);
+        boolean losesMajority = rebuild != null || random.nextInt(4) > 0;
+        Map<String, Fate> fates = drawFates(workload, losesMajority && !hasDifferentGaps, random);
         List<String> disks = new ArrayList<>(fates.keySet());
         disks.removeIf(node -> fates.get(node).losesData());
         if (rebuild != null && rebuild.freeMib() != null && !disks.isEmpty()) {
@@ -105,7 +111,11 @@ record DiskLossPlan(
                 }
             }
         }
-        return new DiskLossPlan(seed, workload, fates, damage, random.nextInt(4) == 0, rebuild);
+        boolean hasBackup = random.nextInt(4) == 0;
+        LogGaps gaps = hasDifferentGaps || hasCommonGap
+                ? new LogGaps(pick(random, List.of("g1", "g2")), hasCommonGap, random.nextInt())
+                : null;
+        return new DiskLossPlan(seed, workload, fates, damage, gaps, hasBackup, rebuild);
     }
 
     /** Draws the fates, which rarely leave no disk at all. */
@@ -136,8 +146,20 @@ record DiskLossPlan(
 
     /** Returns whether a node has its own, latest disk, without any damage. */
     boolean isUnharmed(String node) {
-        return List.of(Fate.SURVIVES, Fate.STAYS_DOWN).contains(fates.get(node))
+        return hasLatestDisk(node)
+                && !hasGap(node)
                 && damage.stream().noneMatch(each -> each.node().equals(node));
+    }
+
+    private boolean hasLatestDisk(String node) {
+        return List.of(Fate.SURVIVES, Fate.STAYS_DOWN).contains(fates.get(node));
+    }
+
+    boolean hasGap(String node) {
+        return gaps != null
+                && hasLatestDisk(node)
+                && !node.equals(workload.laggard())
+                && workload.members().get(gaps.group()).contains(node);
     }
 
     boolean isDamaged(String node, String fileKind) {

@@ -159,19 +159,7 @@ record FileDamage(String node, String fileKind, Type type, int seed) {
      */
     private List<StoredValue> findLost(byte[] bytes, List<StoredValue> values, int position) {
         if (fileKind.equals(JOURNAL) && !values.isEmpty()) {
-            ByteBuffer log = ByteBuffer.wrap(bytes);
-            int start = 0;
-            while (start + log.getInt(start) <= position) {
-                assertThat(log.getInt(start))
-                        .as("length of the batch at %d", start)
-                        .isPositive();
-                start += log.getInt(start);
-            }
-            int from = start;
-            int to = type == Type.FLIPPED ? start + log.getInt(start) : bytes.length;
-            return values.stream()
-                    .filter(value -> value.start() >= from && value.start() < to)
-                    .toList();
+            return findLostInLog(bytes, values, position, type != Type.FLIPPED);
         }
         List<Integer> hit = values.stream()
                 .filter(value -> type == Type.FLIPPED && value.contains(position))
@@ -179,6 +167,21 @@ record FileDamage(String node, String fileKind, Type type, int seed) {
                 .toList();
         return values.stream()
                 .filter(value -> hit.isEmpty() || hit.contains(value.write()))
+                .toList();
+    }
+
+    /** Returns the values in the batch at a position of a log file, and if the rest is lost also those in later batches. */
+    static List<StoredValue> findLostInLog(byte[] bytes, List<StoredValue> values, int position, boolean isRestLost) {
+        ByteBuffer log = ByteBuffer.wrap(bytes);
+        int start = 0;
+        while (start + log.getInt(start) <= position) {
+            assertThat(log.getInt(start)).as("length of the batch at %d", start).isPositive();
+            start += log.getInt(start);
+        }
+        int from = start;
+        int to = isRestLost ? bytes.length : start + log.getInt(start);
+        return values.stream()
+                .filter(value -> value.start() >= from && value.start() < to)
                 .toList();
     }
 }

@@ -90,7 +90,10 @@ final class GeneratedDiskLossIT {
                     .contains(Fate.values());
         }
         assertThat(plans).anyMatch(each -> each.hasBackup() && each.workload().laggard() != null);
+        assertThat(plans).anyMatch(each -> each.gaps() != null && each.rebuild() != null);
         assertThat(plans.subList(0, CI_SEEDS))
+                .anyMatch(each -> each.gaps() != null && each.gaps().isCommon())
+                .anyMatch(each -> each.gaps() != null && !each.gaps().isCommon())
                 .anyMatch(each ->
                         !each.findRunningSurvivors().isEmpty() && each.rebuild().freeMib() != null)
                 .anyMatch(each -> !each.findKillPoints().isEmpty());

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.SplittableRandom;
 import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
@@ -20,7 +21,7 @@ import tools.jackson.databind.ObjectMapper;
 /** Runs a {@link Workload} on real nodes, and keeps their files, of which each seed damages a copy. */
 final class RecordedCluster implements AutoCloseable {
     final Workload workload;
-    final WriteHistory history = new WriteHistory();
+    final WriteHistory history;
 
     private final KvctlRunner kvctl;
     private final ClusterDir live;
@@ -34,6 +35,7 @@ final class RecordedCluster implements AutoCloseable {
     RecordedCluster(KvctlRunner kvctl, Workload workload, Path root) throws IOException {
         this.kvctl = kvctl;
         this.workload = workload;
+        this.history = new WriteHistory(new SplittableRandom(workload.number()));
         this.root = Files.createDirectories(root);
         this.live = kvctl.clusterDir("lab");
         this.client = newClient();

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import kvctl.e2e.backup.DiskLossPlan.Fate;
 import kvctl.e2e.backup.WriteHistory.Append;
+import kvctl.e2e.backup.WriteHistory.RepeatedId;
 import kvctl.e2e.backup.WriteHistory.Write;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
@@ -28,14 +29,20 @@ record RecoveryOracle(DiskLossPlan plan, RecordedCluster recorded, DamagedDisks 
     void checkKeys(Outcome outcome) {
         List<String> faults = new ArrayList<>();
         outcome.values().forEach((key, value) -> {
-            if (!recorded.history.writes().contains(new Write(key, value)) && !value.equals(Append.SUFFIX)) {
+            if (value.equals(RepeatedId.REFUSED_VALUE)) {
+                if (!mayTakeRepetitionForFirstAttempt(key, outcome)) {
+                    faults.add("a refused write was applied to " + key);
+                }
+            } else if (!recorded.history.writes().contains(new Write(key, value)) && !value.equals(Append.SUFFIX)) {
                 faults.add("never written to this cluster: " + key + " is " + abbreviate(value));
             }
         });
-        recorded.history.keys().forEach(key -> checkKey(key, outcome, faults));
+        recorded.history.keys().stream()
+                .filter(key -> !mayTakeRepetitionForFirstAttempt(key, outcome))
+                .forEach(key -> checkKey(key, outcome, faults));
         for (Append append : recorded.history.appends()) {
             if (mustBeComplete(append.key(), outcome) && !outcome.values().containsKey(append.key())) {
-                faults.add("called complete, but " + append.key() + " is absent");
+                faults.add("should be complete, but " + append.key() + " is absent");
             }
         }
         for (int shard : outcome.reported()) {
@@ -70,14 +77,22 @@ record RecoveryOracle(DiskLossPlan plan, RecordedCluster recorded, DamagedDisks 
         }
         if (mustBeComplete(key, outcome)
                 && !Objects.equals(value, writes.get(last).value())) {
-            faults.add("called complete, but %s is %s instead of write %d".formatted(key, abbreviate(value), last));
+            faults.add("should be complete, but %s is %s instead of write %d".formatted(key, abbreviate(value), last));
         }
     }
 
     private boolean mustBeComplete(String key, Outcome outcome) {
         int shard = WriteHistory.shardOf(key);
-        return !outcome.reported().contains(shard)
-                && plan.workload().findGroups(shard).stream().noneMatch(this::hasLeftNoTrace);
+        return disks.areGapsFilled(shard)
+                || (!outcome.reported().contains(shard)
+                        && plan.workload().findGroups(shard).stream().noneMatch(this::hasLeftNoTrace));
+    }
+
+    /** Returns whether a key has a write with a repeated request id, of whose first use no log has the entry. */
+    private boolean mayTakeRepetitionForFirstAttempt(String key, Outcome outcome) {
+        return !mustBeComplete(key, outcome)
+                && recorded.history.repeatedIds().stream()
+                        .anyMatch(repeated -> repeated.keys().contains(key) && !disks.isLogged(repeated.write()));
     }
 
     /**
@@ -120,17 +135,11 @@ record RecoveryOracle(DiskLossPlan plan, RecordedCluster recorded, DamagedDisks 
                                 && each.fileKind().equals(FileDamage.TABLES));
     }
 
-    /** Retries the appends on the new cluster, and checks that each has taken effect once. */
+    /** Retries writes on the new cluster, and checks that each has taken effect once. */
     void checkRetries(Outcome outcome) {
         List<String> faults = new ArrayList<>();
         for (Append append : recorded.history.appends()) {
-            int shard = WriteHistory.shardOf(append.key());
-            // A shard that is pieced together may have a key without the record of its request, and is then reported.
-            boolean mayBePieces = plan.workload().isMoving(shard)
-                    || plan.damage().stream()
-                            .anyMatch(each -> List.of(FileDamage.TABLES, FileDamage.JOURNAL)
-                                    .contains(each.fileKind()));
-            if (!mayBePieces || !outcome.reported().contains(shard)) {
+            if (!mayBePieces(append.key(), outcome)) {
                 append.send(recorded.client());
                 String value = recorded.client().get(append.key());
                 if (!Append.SUFFIX.equals(value)) {
@@ -138,7 +147,26 @@ record RecoveryOracle(DiskLossPlan plan, RecordedCluster recorded, DamagedDisks 
                 }
             }
         }
+        for (RepeatedId repeated : recorded.history.repeatedIds()) {
+            Write first = recorded.history.writes().get(repeated.write());
+            if (!mayBePieces(first.key(), outcome) && disks.isLogged(repeated.write())) {
+                repeated.send(recorded.client(), first.value());
+                if (!Objects.equals(
+                        recorded.client().get(first.key()), outcome.values().get(first.key()))) {
+                    faults.add("retry applied again: " + repeated);
+                }
+            }
+        }
         requireNone(faults, outcome);
+    }
+
+    /** Returns whether a key may come from another copy than the record of its requests. Its shard is then reported. */
+    private boolean mayBePieces(String key, Outcome outcome) {
+        int shard = WriteHistory.shardOf(key);
+        return outcome.reported().contains(shard)
+                && (plan.workload().isMoving(shard)
+                        || plan.damage().stream()
+                                .anyMatch(each -> each.fileKind().equals(FileDamage.TABLES)));
     }
 
     /** Checks the new cluster's placement. Every node knows the owners of the shards, and the controller the weights. */

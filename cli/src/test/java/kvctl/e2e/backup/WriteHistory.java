@@ -2,6 +2,7 @@ package kvctl.e2e.backup;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.client.RequestId;
@@ -29,6 +31,8 @@ final class WriteHistory {
 
     private final List<Write> writes = new ArrayList<>();
     private final List<Append> appends = new ArrayList<>();
+    private final List<RepeatedId> repeatedIds = new ArrayList<>();
+    private final RandomGenerator random;
     private long maxVersion;
 
     /**
@@ -47,11 +51,32 @@ final class WriteHistory {
         }
     }
 
+    /**
+     * A write whose request id is used again after its keys have been overwritten: for a retry, or for another write, which
+     * is refused.
+     *
+     * @param write the number of the first attempt, which puts a value
+     * @param keys the key of that put, followed by a key that is deleted if the write is a transaction
+     */
+    record RepeatedId(int write, List<String> keys, RequestId id) {
+        static final String REFUSED_VALUE = "refused";
+
+        void send(KvClient client, String value) {
+            Txn txn = new Txn(
+                    List.of(), List.of(Txn.Write.put(keys.getFirst(), value), Txn.Write.delete(keys.getLast())));
+            client.await(keys.size() == 1 ? client.putAsync(keys.getFirst(), value, id) : client.txnAsync(txn, id));
+        }
+    }
+
     /** An occurrence of the value of a write in a file. */
     record StoredValue(int write, Path file, int start) {
         boolean contains(int position) {
             return position >= start && position < start + VALUE_BYTES;
         }
+    }
+
+    WriteHistory(RandomGenerator random) {
+        this.random = random;
     }
 
     static int shardOf(String key) {
@@ -70,14 +95,15 @@ final class WriteHistory {
 
     /**
      * Writes a round to a shard. The first round writes all keys, and each later one leaves another third of them
-     * unchanged. A round has puts, transactions with a deletion, and appends with a request id and an idempotency key.
+     * unchanged. A round has puts, a retry or a refused write, a transaction with a deletion, and appends with a request
+     * id and an idempotency key.
      */
     void writeRound(KvClient client, int shard, int round) {
         int keys = KEYS_PER_SHARD - round * KEYS_PER_SHARD / 3;
         for (int i = 0; i < keys - 3; i++) {
-            String key = keyOf(shard, i);
-            maxVersion = Math.max(maxVersion, client.put(key, recordPut(key)).version());
+            put(client, keyOf(shard, i));
         }
+        writeWithRepeatedId(client, keyOf(shard, "repeated" + round));
         List<Txn.Write> steps = new ArrayList<>();
         for (String key : List.of(keyOf(shard, keys - 3), keyOf(shard, keys - 2))) {
             steps.add(Txn.Write.put(key, recordPut(key)));
@@ -94,6 +120,31 @@ final class WriteHistory {
         }
     }
 
+    private void put(KvClient client, String key) {
+        maxVersion = Math.max(maxVersion, client.put(key, recordPut(key)).version());
+    }
+
+    private void writeWithRepeatedId(KvClient client, String key) {
+        long nowMs = System.currentTimeMillis();
+        RepeatedId repeated = new RepeatedId(
+                writes.size(),
+                random.nextBoolean() ? List.of(key) : List.of(key, key + "-deleted"),
+                random.nextBoolean()
+                        ? new RequestId(nowMs, writes.size(), 1)
+                        : RequestId.named(-writes.size(), 1, nowMs));
+        repeatedIds.add(repeated);
+        String value = recordPut(key);
+        repeated.keys().stream().skip(1).forEach(deleted -> writes.add(new Write(deleted, null)));
+        repeated.send(client, value);
+        repeated.keys().forEach(each -> put(client, each));
+        if (random.nextBoolean()) {
+            repeated.send(client, value);
+        } else {
+            assertThatThrownBy(() -> repeated.send(client, RepeatedId.REFUSED_VALUE))
+                    .hasMessageContaining("already used");
+        }
+    }
+
     private String recordPut(String key) {
         String label = MARKER + "%04d>".formatted(writes.size());
         writes.add(new Write(key, label + "x".repeat(VALUE_BYTES - label.length())));
@@ -107,6 +158,10 @@ final class WriteHistory {
 
     List<Append> appends() {
         return appends;
+    }
+
+    List<RepeatedId> repeatedIds() {
+        return repeatedIds;
     }
 
     SortedSet<String> keys() {
