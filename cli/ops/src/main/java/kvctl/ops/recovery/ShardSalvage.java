@@ -178,6 +178,10 @@ final class ShardSalvage implements AutoCloseable {
                     .map(ShardMap.Group::groupId)
                     .filter(groupId -> map.shardsOf(groupId).contains(shard))
                     .forEach(groupIds::add);
+            ShardMap.Group target = map.taker(shard);
+            if (target != null) {
+                groupIds.add(target.groupId());
+            }
         }
         return groupIds;
     }
