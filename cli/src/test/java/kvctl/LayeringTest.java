@@ -479,7 +479,8 @@ final class LayeringTest {
     /** The top-level classes of the client's layers, lowest first. They share a package to remain package-private. */
     private static final List<String> CLIENT_LAYERS = List.of(
             // Values
-            "ClientConfig Credentials KvException NodeVerifier Reads RequestId Result SessionWatermark SharedDeadline Timeouts TlsEngineFactory",
+            "ClientConfig Credentials KvException NodeVerifier Reads RequestId Result SessionWatermark SharedDeadline"
+                    + " StarvationMonitor Timeouts TlsEngineFactory",
             // Transport
             "ClientFuture FutureCopies HostNameCheck HostNameLink LocalProcess SocketLink SocketTransport"
                     + " IoThreadWatchdog RequestIdHolder SslContextEngineFactory TaskScheduler TlsChannel Transport",
@@ -490,7 +491,7 @@ final class LayeringTest {
             // Policies
             "CallRouter FlowController MetadataRefresher RetryPolicy SessionManager",
             // Dispatch
-            "CallDispatcher CallRetrier CallSubmitter NodeChooser",
+            "CallDispatcher CallRetrier CallSubmitter NodeChooser TimeoutExtender",
             // Watches
             "GroupWatchStream ShardFeed WatchCursor WatchMultiplexer WatchPoller WatchPosition WatchSubscription",
             // API
@@ -521,12 +522,12 @@ final class LayeringTest {
     static final ArchRule onlyDispatcherChangesCalls = noClasses()
             .that()
             .haveNameNotMatching(
-                    "kvctl\\.client\\.(Call|CallDispatcher|CallRetrier|NodeChooser|NodeQueue|OutcomeTracker)")
+                    "kvctl\\.client\\.(Call|CallDispatcher|CallRetrier|NodeChooser|NodeQueue|OutcomeTracker|TimeoutExtender)")
             .should()
             .setFieldWhere(target(owner(nameMatching("kvctl\\.client\\.(Call|NodeQueue)"))))
             .orShould()
             .callMethodWhere(target(owner(nameMatching("kvctl\\.client\\.(Call|NodeQueue|OutcomeTracker)")))
-                    .and(target(nameMatching("(transitionTo|build|add|remove|on|resolve).*"))))
+                    .and(target(nameMatching("(transitionTo|build|add|remove|move|on|resolve).*"))))
             .because("a call has one owner, and the policies return decisions");
 
     @ArchTest

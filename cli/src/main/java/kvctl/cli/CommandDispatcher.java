@@ -28,6 +28,7 @@ import kvctl.ops.syntax.CommandTable;
 import kvctl.ops.syntax.HelpGroup;
 import kvctl.ops.syntax.InterruptPolicy;
 import kvctl.ops.syntax.Tokenizer;
+import kvctl.text.Durations;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -96,6 +97,7 @@ public final class CommandDispatcher implements CommandRunner {
 
     private int expandTildesAndExecute(CommandLine tree, String... args) {
         Long outerDeadlineMs = shell.session().waitDeadlineMs();
+        long outerWaitMs = shell.session().waitOptionMs();
         InterruptPolicy outerPolicy = shell.cancellation().interruptPolicy();
         boolean outerMayHaveTakenEffect = shell.errorReporter().mayHaveTakenEffect();
         // The steps of "cluster up --apply" report errors on its behalf. Other nested commands have their own outcome.
@@ -106,6 +108,7 @@ public final class CommandDispatcher implements CommandRunner {
             return tree.execute(TildeExpansion.expandArguments(shell, tree.getCommandSpec(), args));
         } finally {
             shell.session().setWaitDeadlineMs(outerDeadlineMs);
+            shell.session().setWaitOptionMs(outerWaitMs);
             shell.cancellation().setInterruptPolicy(outerPolicy);
             shell.errorReporter().setMayHaveTakenEffect(outerMayHaveTakenEffect);
         }
@@ -440,6 +443,9 @@ public final class CommandDispatcher implements CommandRunner {
             if (last.hasMatchedOption(MAX_WAIT)) {
                 shell.session()
                         .setWaitDeadlineMs(shell.clock().nowNs() / 1_000_000 + last.matchedOptionValue(MAX_WAIT, 0L));
+            }
+            if (last.<Object>matchedOptionValue("--wait", null) instanceof String time) {
+                shell.session().setWaitOptionMs(Durations.parseMs(time));
             }
             return shell.console().runWithResultsOutside(fileArgumentsOf(last), () -> runCommand(result, row));
         }

@@ -14,8 +14,8 @@ import kvctl.protocol.Txn;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of one client request across all of its retries. Only the {@link CallDispatcher} modifies it, on the
- * transport's event loop.
+ * The state of one client request across all of its retries. Only the {@link CallDispatcher} and its helpers
+ * modify it, on the transport's event loop.
  */
 final class Call implements Runnable {
     /** The group id of a call that is not tied to a Raft group, so any node may respond. */
@@ -145,6 +145,9 @@ final class Call implements Runnable {
     long startedMs;
     long firstSentMs;
     long deadlineMs;
+
+    /** Whether the deadline has been moved beyond the one that earlier attempts have told their nodes. */
+    boolean isExtended;
 
     /** The time at which the dispatcher next processes this call, unless a response or another event arrives first. */
     long nextCheckMs;
@@ -303,6 +306,13 @@ final class Call implements Runnable {
             awaitedQueue = null;
         }
         state = next;
+    }
+
+    /** Sets a new deadline, within the shared one. A call that was waiting until the old one waits until the new one. */
+    void moveDeadline(long newDeadlineMs) {
+        boolean waitsUntilDeadline = nextCheckMs == deadlineMs;
+        deadlineMs = Math.min(newDeadlineMs, sharedDeadline.deadlineMs());
+        nextCheckMs = waitsUntilDeadline ? deadlineMs : Math.min(nextCheckMs, deadlineMs);
     }
 
     Result toResult(Response response, NodeLink node) {

@@ -42,6 +42,7 @@ final class CallSubmitter {
 
     private final AtomicInteger pendingCalls;
     private final boolean zeroCopy;
+    private final @Nullable TimeoutExtender extender;
 
     /** The submitter of the original client, which stays reachable as long as any view or pending call is. */
     private final CallSubmitter original;
@@ -66,12 +67,15 @@ final class CallSubmitter {
         this.pendingCalls = new AtomicInteger();
         this.zeroCopy = zeroCopy;
         this.dispatcher = new CallDispatcher(transport, config, events, pendingCalls::decrementAndGet);
+        this.extender =
+                config.starvationMonitor() == null ? null : new TimeoutExtender(config.starvationMonitor(), dispatcher);
         this.original = this;
         this.isViewClosed = new AtomicBoolean();
         if (transport instanceof InvariantMonitor monitor) {
             monitor.setInvariantCheck(dispatcher::checkInvariants);
         }
-        dispatcher.scheduler.start(dispatcher::onTimer, dispatcher::onTransportFailure);
+        dispatcher.scheduler.start(
+                extender == null ? dispatcher::onTimer : extender::onTimer, dispatcher::onTransportFailure);
     }
 
     private CallSubmitter(
@@ -89,6 +93,7 @@ final class CallSubmitter {
         this.pendingCalls = parent.pendingCalls;
         this.zeroCopy = parent.zeroCopy;
         this.dispatcher = parent.dispatcher;
+        this.extender = parent.extender;
         this.original = parent.original;
         this.isViewClosed = isViewClosed;
     }
@@ -206,7 +211,7 @@ final class CallSubmitter {
             pendingCalls.decrementAndGet();
             String message = config.maxWaiting() + " requests are already waiting in this client.";
             call.future.completeExceptionally(ClientErrors.createCallError(call, KvException.Code.BUSY, message));
-        } else if (isViewClosed.get() || !transport.execute(call)) {
+        } else if (isViewClosed.get() || !transport.execute(extender == null ? call : extender.submitTask(call))) {
             pendingCalls.decrementAndGet();
             call.future.completeExceptionally(ClientErrors.clientClosedError(call));
         }

@@ -8,6 +8,7 @@ record ClientConfig(
         List<String> endpoints,
         String clusterId,
         @Nullable NodeVerifier nodeVerifier,
+        @Nullable StarvationMonitor starvationMonitor,
         String name,
         Credentials credentials,
         int colocatedNodeId,

@@ -106,6 +106,9 @@ final class ConnectionManager {
 
     private int nextEndpoint;
 
+    /** The time until which handshakes may outlive the request timeout, because the machine is overloaded. */
+    private long handshakeExtensionMs = Long.MIN_VALUE;
+
     /**
      * The first <em>tunnel</em> that was found, or null. A tunnel is a loopback address that leads to a remote node, such
      * as a container's published port or that of {@code ssh -L}. When there is one, the other nodes are also tried on
@@ -467,9 +470,15 @@ final class ConnectionManager {
         }
     }
 
+    void extendHandshakes(long untilMs) {
+        handshakeExtensionMs = Math.max(handshakeExtensionMs, untilMs);
+    }
+
     /** Closes a connection whose handshake has timed out, or requests a check for the time when it will. */
     void checkHandshake(NodeLink node, long nowMs) {
-        long untilMs = node.connectStartedMs + config.requestTimeoutMs();
+        long untilMs = Math.min(
+                Math.max(node.connectStartedMs + config.requestTimeoutMs(), handshakeExtensionMs),
+                node.connectStartedMs + config.requestTimeoutMs() * StarvationMonitor.MAX_SLOWDOWN);
         if (untilMs <= nowMs) {
             closeUnresponsiveConnection(node, node.describeSilence("did not respond to the handshake"));
         } else {

@@ -19,6 +19,12 @@ public final class InternalClientBuilder {
         return this;
     }
 
+    /** Extends the timeouts of requests, except those on keys, while the monitor finds their nodes starved. */
+    public InternalClientBuilder starvationMonitor(@Nullable StarvationMonitor monitor) {
+        builder.starvationMonitor(monitor);
+        return this;
+    }
+
     /** Makes the network faults of a node also affect this client. The default, 0, means no node. */
     public InternalClientBuilder at(int nodeId) {
         builder.at(nodeId);

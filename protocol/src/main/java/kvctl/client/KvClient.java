@@ -320,6 +320,7 @@ public final class KvClient extends KeyValueOperations implements AutoCloseable 
         private List<String> endpoints = List.of();
         private String clusterId = "";
         private @Nullable NodeVerifier nodeVerifier;
+        private @Nullable StarvationMonitor starvationMonitor;
         private String name = "client";
         private Credentials credentials = Credentials.NONE;
         private @Nullable Supplier<String> tokenSupplier;
@@ -370,6 +371,11 @@ public final class KvClient extends KeyValueOperations implements AutoCloseable 
 
         Builder nodeVerifier(@Nullable NodeVerifier value) {
             nodeVerifier = value;
+            return this;
+        }
+
+        Builder starvationMonitor(@Nullable StarvationMonitor value) {
+            starvationMonitor = value;
             return this;
         }
 
@@ -539,6 +545,7 @@ public final class KvClient extends KeyValueOperations implements AutoCloseable 
                             endpoints,
                             clusterId,
                             nodeVerifier,
+                            starvationMonitor,
                             name,
                             credentials.withOverrides(tokenSupplier, engineFactory != null),
                             colocatedNodeId,

@@ -71,6 +71,9 @@ final class RetryPolicy {
         if (attempt.groupId != call.groupId && code != Response.Code.SESSION_EXPIRED) {
             return Action.NONE; // The call has been rerouted to another group and awaits that group's response.
         }
+        if (call.isPinnedToNode() && call.isExtended && code == Response.Code.EXPIRED) {
+            return Action.BACK_OFF;
+        }
         if (call.isPinnedToNode()) {
             boolean isTransient =
                     code == Response.Code.TOO_OLD || code == Response.Code.NOT_LEADER || code == Response.Code.BUSY;

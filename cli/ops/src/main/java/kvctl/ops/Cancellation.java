@@ -9,6 +9,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import kvctl.cluster.view.Deadline;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 import kvctl.ops.syntax.InterruptPolicy;
@@ -151,6 +152,13 @@ public final class Cancellation {
             sleep(ms);
             return true;
         });
+    }
+
+    /** Polls until the value is accepted or the deadline has passed, and aborts if {@link #cancel} is called. */
+    public <T, E extends Exception> T pollUntil(
+            Deadline deadline, long intervalMs, Poll.CheckedSupplier<T, E> probe, Predicate<? super T> isDone)
+            throws E {
+        return pollUntil(Time.FOREVER_MS, intervalMs, probe, value -> isDone.test(value) || deadline.hasPassed());
     }
 
     /**

@@ -94,7 +94,7 @@ public final class ClusterAdmin {
         LongSupplier probeTimeoutMs = Poll.probeTimeouts(context.clock(), ClusterState.NODE_TIMEOUT_MS, timeoutMs);
         return context.cancellation()
                 .pollUntil(
-                        timeoutMs,
+                        context.deadlineIn(timeoutMs),
                         POLL_INTERVAL_MS,
                         () -> {
                             ClusterState.Node leader = connection
@@ -201,7 +201,11 @@ public final class ClusterAdmin {
     ShardMap awaitShardMap(long number, long timeoutMs) {
         Predicate<ShardMap> isCurrent = map -> map.number() >= number;
         return context.cancellation()
-                .pollUntil(timeoutMs, POLL_INTERVAL_MS, () -> connection.fetchShardMap(isCurrent), isCurrent);
+                .pollUntil(
+                        context.deadlineIn(timeoutMs),
+                        POLL_INTERVAL_MS,
+                        () -> connection.fetchShardMap(isCurrent),
+                        isCurrent);
     }
 
     private AdminClient admin() {

@@ -8,6 +8,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterState;
+import kvctl.cluster.view.Deadline;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 import kvctl.ops.diagnosis.Cause;
@@ -47,6 +48,8 @@ public final class ClusterWait {
     private final long startNs;
 
     private long limitMs;
+    private Deadline deadline;
+    private long extensionMs;
     private long blockedLimitMs;
     private long nextDiagnosisMs = DIAGNOSIS_INTERVAL_MS;
     private List<Text> obstacles = List.of();
@@ -72,6 +75,7 @@ public final class ClusterWait {
         this.startNs = context.clock().nowNs();
         Long deadlineMs = context.waitDeadlineMs();
         this.limitMs = deadlineMs == null ? Time.FOREVER_MS : deadlineMs - startNs / 1_000_000;
+        this.deadline = Deadline.fixed(context.clock(), limitMs);
         this.blockedLimitMs = context.holdsPrompt() ? 0 : Time.FOREVER_MS;
     }
 
@@ -79,8 +83,12 @@ public final class ClusterWait {
         return fault.leftMs() > 0 && fault.leftMs() <= MAX_FAULT_EXPIRY_MS;
     }
 
+    /** Limits the wait. Starved nodes get longer, unless only another command can help. */
     public ClusterWait limitedTo(long ms) {
-        limitMs = Math.min(limitMs, ms);
+        if (ms < limitMs) {
+            limitMs = ms;
+            deadline = context.deadlineIn(ms);
+        }
         return this;
     }
 
@@ -124,7 +132,8 @@ public final class ClusterWait {
     }
 
     private boolean shouldContinue() {
-        boolean isExpired = elapsedMs() >= limitMs;
+        extensionMs = isBlocked ? extensionMs : deadline.extensionMs();
+        boolean isExpired = elapsedMs() - extensionMs >= limitMs;
         if (!isExpired && elapsedMs() < nextDiagnosisMs) {
             return true;
         }
@@ -206,7 +215,7 @@ public final class ClusterWait {
 
     /** Returns the time that the wait has taken, without the part by which its last poll has exceeded the limit. */
     public String formatDuration() {
-        return Durations.format(Math.max(0, Math.min(limitMs, elapsedMs())));
+        return Durations.format(Math.max(0, Math.min(limitMs, elapsedMs() - extensionMs) + extensionMs));
     }
 
     /** Returns the error for a wait that has ended early. Its hint lists the obstacles, and then the next step. */

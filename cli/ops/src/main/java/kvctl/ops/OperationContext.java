@@ -1,6 +1,8 @@
 package kvctl.ops;
 
+import java.util.List;
 import java.util.Map;
+import kvctl.cluster.view.Deadline;
 import kvctl.cluster.view.Time;
 import kvctl.ops.diagnosis.Diagnosis;
 import kvctl.ops.diagnosis.DiagnosisText;
@@ -32,6 +34,22 @@ public interface OperationContext {
     default @Nullable Long waitDeadlineMs() {
         return null;
     }
+
+    /**
+     * Returns how long a wait with this limit may last while local nodes are starved of CPU time. It is never longer
+     * than a limit that the user has set.
+     */
+    default long maxWaitMs(long limitMs) {
+        return limitMs;
+    }
+
+    /** Returns the deadline of a wait for the cluster that starts now. */
+    default Deadline deadlineIn(long limitMs) {
+        return Deadline.fixed(clock(), limitMs);
+    }
+
+    /** Says that a wait for the given nodes, or for all if the list is empty, has been extended. Any thread may call it. */
+    default void reportStarvation(List<String> nodes) {}
 
     /** Returns whether the operation comes from the REPL, so that the process keeps running after it. */
     default boolean isRepl() {

@@ -10,6 +10,7 @@ import java.util.Map;
 import kvctl.client.Credentials;
 import kvctl.client.InternalClientBuilder;
 import kvctl.client.KvClient;
+import kvctl.client.StarvationMonitor;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
@@ -140,15 +141,16 @@ public record Target(
     }
 
     public KvClient connect(long timeoutMs) {
-        return connect(timeoutMs, 0);
+        return connect(timeoutMs, 0, null);
     }
 
     /**
      * Creates a client for this cluster.
      *
      * @param colocatedNodeId the node whose network faults also apply to the client, or 0 for none
+     * @param monitor extends the timeouts while the nodes are starved of CPU time, or null to keep them fixed
      */
-    public KvClient connect(long timeoutMs, int colocatedNodeId) {
+    public KvClient connect(long timeoutMs, int colocatedNodeId, @Nullable StarvationMonitor monitor) {
         return new InternalClientBuilder(KvClient.builder()
                         .credentials(credentials)
                         .endpoints(addresses)
@@ -158,6 +160,7 @@ public record Target(
                         .logging(false))
                 .at(colocatedNodeId)
                 .nodeVerifier(dir == null ? null : new LocalNodeVerifier(dir))
+                .starvationMonitor(monitor)
                 .giveUpWhenAllRefuse()
                 .build();
     }

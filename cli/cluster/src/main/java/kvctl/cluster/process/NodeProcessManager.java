@@ -12,6 +12,7 @@ import java.util.function.Predicate;
 import kvctl.client.InternalClientBuilder;
 import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.InitialTopologyFactory;
 import kvctl.cluster.local.LocalNodeVerifier;
 import kvctl.cluster.local.LostDisks;
@@ -19,11 +20,14 @@ import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.local.StarvationDetector;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.platform.ProcessId;
 import kvctl.cluster.view.ClusterState;
+import kvctl.cluster.view.Deadline;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.StatusProbe;
+import kvctl.cluster.view.Time;
 import kvctl.node.topology.Topology;
 
 /**
@@ -63,23 +67,21 @@ public class NodeProcessManager {
         return LostDisks.hasLostData(dir, node);
     }
 
-    /** Polls the nodes whose processes are in one of the given states. A paused one would never respond. */
-    public ClusterState poll(Predicate<State> states, long timeoutMs) {
-        return StatusProbe.poll(
-                dir,
-                dir.endpoints().nodes().stream()
-                        .filter(node -> states.test(stateOf(node.name())))
-                        .toList(),
-                timeoutMs);
+    /** Returns the nodes whose processes are in one of the given states. */
+    public List<Endpoints.Node> nodesIn(Predicate<State> states) {
+        return dir.endpoints().nodes().stream()
+                .filter(node -> states.test(stateOf(node.name())))
+                .toList();
     }
 
     public ClusterState pollRunningNodes(long timeoutMs) {
-        return poll(State.RUNNING::equals, timeoutMs);
+        return StatusProbe.poll(dir, nodesIn(State.RUNNING::equals), timeoutMs);
     }
 
     public KvClient openClient() {
         return new InternalClientBuilder(
                         LocalNodeVerifier.clientBuilder(dir).name("kvctl").logging(false))
+                .starvationMonitor(new StarvationDetector(dir))
                 .giveUpWhenAllRefuse()
                 .build();
     }
@@ -119,7 +121,8 @@ public class NodeProcessManager {
     }
 
     /**
-     * Stops the nodes gracefully (SIGTERM) and kills those that have not exited within {@code waitMs}.
+     * Stops the nodes gracefully (SIGTERM) and kills those that have not exited within {@code waitMs}, or longer
+     * while they are starved of CPU time.
      *
      * @return the names of the nodes that had to be killed
      */
@@ -133,7 +136,13 @@ public class NodeProcessManager {
                 run.process().resume();
             }
         }
-        awaitExit(runs.values(), waitMs);
+        StarvationDetector detector = new StarvationDetector(dir);
+        Deadline deadline =
+                new Deadline(Time.REAL, waitMs, Time.FOREVER_MS, () -> detector.isStarved(nodes, 1), () -> {});
+        Poll.until(
+                Time.FOREVER_MS,
+                POLL_INTERVAL_MS,
+                () -> findSurvivors(runs.values()).isEmpty() || deadline.hasPassed());
         List<String> survivors = nodes.stream()
                 .filter(node -> findUnfinishedRun(node).isPresent())
                 .toList();
@@ -322,12 +331,10 @@ public class NodeProcessManager {
     }
 
     private static List<NodeRun> awaitExit(Collection<NodeRun> runs, long waitMs) {
-        return Poll.until(
-                waitMs,
-                POLL_INTERVAL_MS,
-                () -> runs.stream()
-                        .filter(run -> !run.process().id().hasExited())
-                        .toList(),
-                List::isEmpty);
+        return Poll.until(waitMs, POLL_INTERVAL_MS, () -> findSurvivors(runs), List::isEmpty);
+    }
+
+    private static List<NodeRun> findSurvivors(Collection<NodeRun> runs) {
+        return runs.stream().filter(run -> !run.process().id().hasExited()).toList();
     }
 }

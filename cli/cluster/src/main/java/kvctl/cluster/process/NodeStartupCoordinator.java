@@ -1,5 +1,7 @@
 package kvctl.cluster.process;
 
+import static kvctl.client.StarvationMonitor.MAX_SLOWDOWN;
+
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -10,16 +12,20 @@ import java.util.Map;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
-import java.util.function.Predicate;
+import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.LostDisks;
 import kvctl.cluster.local.NodeRun.State;
+import kvctl.cluster.local.StarvationDetector;
 import kvctl.cluster.view.ClusterState;
+import kvctl.cluster.view.Deadline;
 import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.StatusProbe;
 import kvctl.cluster.view.Time;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.node.topology.NodeFiles;
@@ -40,6 +46,7 @@ import org.jspecify.annotations.Nullable;
 /** Starts local nodes in parallel and waits until they are ready to serve requests. */
 public final class NodeStartupCoordinator {
     private static final long POLL_INTERVAL_MS = 25;
+    private static final long MAX_POLL_INTERVAL_MS = 1_000;
     private static final long POLL_INTERVAL_PER_NODE_MS = 8;
     private static final int MIN_STATUS_TIMEOUT_MS = 300;
     private static final String LOGS_COMMAND = "cluster logs";
@@ -63,6 +70,11 @@ public final class NodeStartupCoordinator {
 
         /** Reports a message that is not a startup step, such as a log line of a failed node. */
         void onMessage(String text);
+
+        /** Returns how long a wait with this limit may last while the nodes are starved of CPU time. */
+        default long maxWaitMs(long limitMs) {
+            return limitMs;
+        }
     }
 
     private final ClusterDir dir;
@@ -81,6 +93,7 @@ public final class NodeStartupCoordinator {
     /** The elapsed time at which all started nodes first knew their leaders, or a negative value until then. */
     private long leadersKnownAtMs = -1;
 
+    private long starvedMs;
     private List<Text> obstacles = List.of();
     private UserException readinessError;
 
@@ -135,6 +148,11 @@ public final class NodeStartupCoordinator {
         }
     }
 
+    /** Returns for how long the nodes were starved of CPU time during the last wait. */
+    public long starvedMs() {
+        return starvedMs;
+    }
+
     /** Returns short descriptions of what prevents a leader election, if that made startup stop waiting for leaders. */
     public List<Text> leaderElectionBlockers() {
         return obstacles;
@@ -159,7 +177,7 @@ public final class NodeStartupCoordinator {
      *     the timeout and the cause is unknown
      */
     public boolean awaitReady(long waitMs, BooleanSupplier cancelled) throws IOException {
-        return pollUntil(poll -> canStopWaiting(poll, waitMs), waitMs, cancelled);
+        return pollUntil(this::canStopWaiting, waitMs, cancelled);
     }
 
     /**
@@ -167,11 +185,12 @@ public final class NodeStartupCoordinator {
      * are handled as in {@link #awaitReady}.
      */
     public boolean awaitAllNodesResponding(long waitMs, BooleanSupplier cancelled) throws IOException {
-        return pollUntil(poll -> unresponsiveNodes(poll).isEmpty(), waitMs, cancelled);
+        return pollUntil((poll, limitMs) -> unresponsiveNodes(poll).isEmpty(), waitMs, cancelled);
     }
 
-    private boolean pollUntil(Predicate<ClusterState> isDone, long waitMs, BooleanSupplier cancelled)
+    private boolean pollUntil(BiPredicate<ClusterState, Long> isDone, long limitMs, BooleanSupplier cancelled)
             throws IOException {
+        Deadline deadline = createDeadline(limitMs);
         List<Topology.Node> notListening = new ArrayList<>(processes.keySet());
         Poll.CheckedSupplier<Boolean, IOException> isReady = () -> {
             throwIfAnyNodeExited();
@@ -179,14 +198,18 @@ public final class NodeStartupCoordinator {
             while (!notListening.isEmpty() && isListening(notListening.get(0))) {
                 notListening.remove(0);
             }
+            long waitMs = limitMs + deadline.extensionMs();
+            starvedMs = deadline.starvedMs();
             if (progress.elapsedMs() < waitMs && !notListening.isEmpty()) {
                 return false;
             }
-            ClusterState poll = manager.poll(
-                    state -> state != State.PAUSED,
+            ClusterState poll = StatusProbe.pollOnce(
+                    dir,
+                    manager.nodesIn(state -> state != State.PAUSED),
                     Poll.probeTimeoutMs(MIN_STATUS_TIMEOUT_MS, progress.elapsedMs(), waitMs));
             reportProgress(poll);
-            if (isDone.test(poll)) {
+            waitMs = limitMs + deadline.extensionMs();
+            if (isDone.test(poll, waitMs)) {
                 return true;
             }
             List<String> unresponsive = unresponsiveNodes(poll);
@@ -200,8 +223,28 @@ public final class NodeStartupCoordinator {
         };
         long intervalMs = Math.max(
                 POLL_INTERVAL_MS, POLL_INTERVAL_PER_NODE_MS * topology.present().size());
-        return Poll.until(Time.FOREVER_MS, intervalMs, () -> cancelled.getAsBoolean() || isReady.get())
+        // Every poll takes CPU time from starved nodes.
+        LongPredicate pause = ms -> Poll.sleep(Math.max(ms, Math.min(MAX_POLL_INTERVAL_MS, starvedMs / MAX_SLOWDOWN)));
+        return Poll.until(
+                        Time.REAL,
+                        Time.FOREVER_MS,
+                        intervalMs,
+                        () -> cancelled.getAsBoolean() || isReady.get(),
+                        Boolean::booleanValue,
+                        pause)
                 && !cancelled.getAsBoolean();
+    }
+
+    /** Creates the deadline of a wait whose limit counts from the beginning of the startup. */
+    private Deadline createDeadline(long limitMs) {
+        StarvationDetector detector = new StarvationDetector(dir);
+        long elapsedMs = Math.min(limitMs, progress.elapsedMs());
+        return new Deadline(
+                Time.REAL,
+                limitMs - elapsedMs,
+                progress.maxWaitMs(limitMs) - elapsedMs,
+                () -> detector.isStarved(startedNodeNames(), 1),
+                () -> progress.onStartupStep("machine", "overloaded, so the nodes get more time"));
     }
 
     /**

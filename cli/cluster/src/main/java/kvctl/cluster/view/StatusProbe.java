@@ -1,5 +1,7 @@
 package kvctl.cluster.view;
 
+import static kvctl.client.StarvationMonitor.MAX_SLOWDOWN;
+
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -13,10 +15,12 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import kvctl.client.Credentials;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.LocalNodeVerifier;
+import kvctl.cluster.local.StarvationDetector;
 import kvctl.net.HostResolver;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
@@ -40,13 +44,49 @@ public final class StatusProbe {
     private static final int BUFFER_BYTES = 4096;
     private static final int MAX_THREADS = 16;
 
+    /** A poll blocks its thread, so it is not extended as far as a request that can be cancelled. */
+    private static final long MAX_EXTENDED_MS = 60_000;
+
     private StatusProbe() {}
+
+    /** Polls the given nodes of a local cluster, and gives those that are starved of CPU time longer to respond. */
+    public static ClusterState poll(ClusterDir dir, List<Endpoints.Node> nodes, long timeoutMs) {
+        return poll(dir, nodes, timeoutMs, Time.FOREVER_MS, late -> {});
+    }
+
+    /**
+     * Polls the given nodes of a local cluster, and repeats the poll with twice the timeout while one that has timed
+     * out is starved of CPU time.
+     *
+     * @param maxMs the duration beyond which the poll is not extended
+     * @param onExtended receives the names of the late nodes before each repetition
+     */
+    public static ClusterState poll(
+            ClusterDir dir, List<Endpoints.Node> nodes, long timeoutMs, long maxMs, Consumer<List<String>> onExtended) {
+        List<String> names = nodes.stream().map(Endpoints.Node::name).toList();
+        StarvationDetector detector = new StarvationDetector(dir);
+        detector.isStarved(names, 1); // Begins the first sample.
+        long leftMs = Math.min(maxMs, Math.min(MAX_EXTENDED_MS, timeoutMs * MAX_SLOWDOWN));
+        for (long attemptMs = timeoutMs; ; attemptMs = Math.min(leftMs, 2 * attemptMs)) {
+            long startNs = System.nanoTime();
+            ClusterState poll = pollOnce(dir, nodes, attemptMs);
+            long elapsedMs = (System.nanoTime() - startNs) / 1_000_000;
+            leftMs -= elapsedMs;
+            List<String> late = names.stream()
+                    .filter(name -> elapsedMs >= timeoutMs && !poll.answers().containsKey(name))
+                    .toList();
+            if (late.isEmpty() || leftMs <= 0 || !detector.isStarved(late, 1)) {
+                return poll;
+            }
+            onExtended.accept(late);
+        }
+    }
 
     /**
      * Polls the given nodes of a local cluster for their status, using the credentials in the cluster's directory. A
      * node of another cluster at the same address counts as no response.
      */
-    public static ClusterState poll(ClusterDir dir, List<Endpoints.Node> nodes, long timeoutMs) {
+    public static ClusterState pollOnce(ClusterDir dir, List<Endpoints.Node> nodes, long timeoutMs) {
         Endpoints endpoints = dir.endpoints();
         LocalNodeVerifier verifier = new LocalNodeVerifier(dir);
         return poll(dir.credentials(endpoints), endpoints.clusterId(), nodes, timeoutMs, verifier);

@@ -80,7 +80,10 @@ public class FaultReport implements FaultOperations.FollowListener {
             // Until the nodes have reconnected, a link that has just been healed looks like a failure of the network.
             diagnosis = context.cancellation()
                     .pollUntil(
-                            NodeReport.CONNECT_TIME_MS, POLL_INTERVAL_MS, this::diagnose, FaultReport::hasReconnected);
+                            context.deadlineIn(NodeReport.CONNECT_TIME_MS),
+                            POLL_INTERVAL_MS,
+                            this::diagnose,
+                            FaultReport::hasReconnected);
         } catch (KvException | UserException e) {
             print("No node responds.");
             return null;

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Collection;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
@@ -17,6 +18,7 @@ import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.NodeProcesses;
 import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.cluster.view.ClusterState;
+import kvctl.cluster.view.StatusProbe;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.ops.ClusterWait;
@@ -175,8 +177,22 @@ public final class LocalNodeProcesses extends NodeProcessManager implements Node
     /** Polls the nodes within the request timeout, and announces a slow poll. A paused node is not waited for. */
     public static ClusterState pollNodes(OperationContext context, ClusterDir dir) {
         return new ClusterWait(context, "the nodes to respond")
-                .during(() -> new NodeProcessManager(dir)
-                        .poll(state -> state != NodeRun.State.PAUSED, context.requestTimeoutMs()));
+                .during(() -> poll(context, dir, state -> state != NodeRun.State.PAUSED, context.requestTimeoutMs()));
+    }
+
+    @Override
+    public ClusterState pollRunningNodes(long timeoutMs) {
+        return poll(context, dir, NodeRun.State.RUNNING::equals, timeoutMs);
+    }
+
+    private static ClusterState poll(
+            OperationContext context, ClusterDir dir, Predicate<NodeRun.State> states, long timeoutMs) {
+        return StatusProbe.poll(
+                dir,
+                new NodeProcessManager(dir).nodesIn(states),
+                timeoutMs,
+                context.maxWaitMs(context.requestTimeoutMs()),
+                context::reportStarvation);
     }
 
     /** Stops nodes gracefully, which takes long on a slow disk, and returns those that had to be killed. */

@@ -5,6 +5,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import kvctl.client.KvClient;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeLauncher;
@@ -25,12 +26,19 @@ import org.jspecify.annotations.Nullable;
 public final class StartCluster {
     private static final String ALL_STOPPED_MESSAGE = "All its nodes were stopped.";
 
+    /** Nodes that were starved of CPU time for less than this during their start serve their first write in time. */
+    private static final long MIN_STARVED_MS_FOR_WARM_UP = 10_000;
+
+    private static final long MAX_WARM_UP_MS = 60_000;
+
     private final OperationContext context;
     private final ClusterStartPlan.ClusterUpOptions options;
     private final Launch launch;
 
     /** The plan whose nodes must be killed if a second signal forces this process to exit, or null. */
     private volatile @Nullable ClusterStartPlan ownedPlan;
+
+    private boolean keepsNodesAfterFailure;
 
     /**
      * Creates the operation.
@@ -41,6 +49,11 @@ public final class StartCluster {
         this.context = context;
         this.options = options;
         this.launch = launch;
+    }
+
+    /** Leaves it to the caller to stop the nodes before it reports a failure, so that it can query them first. */
+    void keepNodesAfterFailure() {
+        keepsNodesAfterFailure = true;
     }
 
     private boolean isDetached() {
@@ -98,6 +111,10 @@ public final class StartCluster {
         try {
             boot.start(plan.topology().present());
             ready = awaitStartup(boot, waitMs, stop);
+            if (ready && boot.starvedMs() >= MIN_STARVED_MS_FOR_WARM_UP) {
+                warmUp(plan, boot, context.maxWaitMs(waitMs) - progress.elapsedMs(), stop, progress);
+                ready = !stop.isStopRequested();
+            }
             return ready ? boot : null;
         } catch (UserException e) {
             if (plan.topology().program() != null) {
@@ -109,7 +126,7 @@ public final class StartCluster {
             throw new UserException(
                     e.code(), Text.of(e.messageText(), separator, ALL_STOPPED_MESSAGE), e.hintText(), e);
         } finally {
-            if (!ready) {
+            if (!ready && (!keepsNodesAfterFailure || stop.isStopRequested())) {
                 NodeProcessManager manager = new NodeProcessManager(plan.dir());
                 manager.stop(plan.nodeNames());
                 manager.stopProgramHost();
@@ -119,6 +136,21 @@ public final class StartCluster {
                 }
             }
             ownedPlan = isDetached() ? null : plan; // From here on, a forced exit must not kill detached nodes.
+        }
+    }
+
+    private void warmUp(
+            ClusterStartPlan plan,
+            NodeStartupCoordinator boot,
+            long leftMs,
+            StopRequest stop,
+            StartupProgressPrinter progress) {
+        if (leftMs > 0 && boot.readinessError() == null && boot.reportedMap() != null) {
+            progress.onStartupStep("machine", "overloaded, so waiting for prompt writes");
+            try (KvClient client = new NodeProcessManager(plan.dir()).openClient()) {
+                new WriteWarmUp(client, boot.reportedMap())
+                        .await(Math.min(leftMs, MAX_WARM_UP_MS), stop::isStopRequested);
+            }
         }
     }
 

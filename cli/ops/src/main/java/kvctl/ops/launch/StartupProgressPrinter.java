@@ -9,11 +9,13 @@ import kvctl.text.Durations;
 
 /** Reports the progress of node startup, with one line for each node and each group. A repeated step is reported once. */
 public final class StartupProgressPrinter implements NodeStartupCoordinator.ProgressListener {
+    private final OperationContext context;
     private final Progress progress;
     private final long startNs = System.nanoTime();
     private final Map<String, String> lastSteps = new HashMap<>();
 
     public StartupProgressPrinter(OperationContext context) {
+        this.context = context;
         this.progress = context.listener().openProgress();
     }
 
@@ -32,5 +34,10 @@ public final class StartupProgressPrinter implements NodeStartupCoordinator.Prog
     @Override
     public void onMessage(String text) {
         progress.print(text);
+    }
+
+    @Override
+    public long maxWaitMs(long limitMs) {
+        return context.maxWaitMs(limitMs);
     }
 }

@@ -69,7 +69,7 @@ public final class TemporaryCluster implements AutoCloseable {
     /**
      * Starts the nodes, and waits until every group has a leader or a stop is requested.
      *
-     * @throws UserException if the cluster does not become ready
+     * @throws UserException if the cluster does not become ready; its nodes can be queried until the home is closed
      */
     public void start(OperationContext context, StopRequest stop) throws IOException {
         List<Topology.Node> nodes =
@@ -92,6 +92,7 @@ public final class TemporaryCluster implements AutoCloseable {
                 context,
                 new ClusterStartPlan.ClusterUpOptions(null, dir.name(), null, null, null, null, null),
                 new Launch(Optional.of(ProcessRef.self()), List.of(), false));
+        startup.keepNodesAfterFailure();
         NodeStartupCoordinator boot = startup.run(
                 new ClusterStartPlan(dir, topology, false),
                 "run the command again to use other ports",

@@ -4,6 +4,7 @@ import java.util.Objects;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import kvctl.client.KvClient;
+import kvctl.cluster.local.StarvationDetector;
 import kvctl.ops.Target;
 import org.jspecify.annotations.Nullable;
 
@@ -87,8 +88,12 @@ public final class PollingLoop implements AutoCloseable {
         restoredMs = newRestoredMs;
         closeClient();
         target = newTarget;
-        client = newTarget == null ? null : newTarget.connect(requestTimeoutMs);
+        client = newTarget == null ? null : openClient(newTarget, requestTimeoutMs);
         return true;
+    }
+
+    private static KvClient openClient(Target target, long requestTimeoutMs) {
+        return target.connect(requestTimeoutMs, 0, target.dir() == null ? null : new StarvationDetector(target.dir()));
     }
 
     private synchronized void closeClient() {

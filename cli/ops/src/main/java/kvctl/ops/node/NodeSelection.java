@@ -4,7 +4,9 @@ import java.util.List;
 import java.util.function.LongSupplier;
 import kvctl.cluster.process.NodeProcesses;
 import kvctl.cluster.view.ClusterState;
+import kvctl.cluster.view.Deadline;
 import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.Time;
 import kvctl.ops.NodeSelector;
 import kvctl.ops.OperationContext;
 import kvctl.text.ExitCode;
@@ -24,11 +26,12 @@ public record NodeSelection(ClusterState poll, List<String> nodes) {
     public static NodeSelection resolve(OperationContext context, NodeProcesses processes, List<String> selectors) {
         long timeoutMs = context.requestTimeoutMs();
         LongSupplier probeTimeoutMs = Poll.probeTimeouts(context.clock(), MIN_STATUS_TIMEOUT_MS, timeoutMs);
+        Deadline deadline = context.deadlineIn(timeoutMs);
         return context.cancellation()
                 .retry(
-                        timeoutMs,
+                        Time.FOREVER_MS,
                         POLL_INTERVAL_MS,
-                        NodeSelection::isRetryable,
+                        failure -> isRetryable(failure) && !deadline.hasPassed(),
                         last -> select(processes, processes.pollRunningNodes(probeTimeoutMs.getAsLong()), selectors));
     }
 

@@ -97,4 +97,9 @@ final class NewClusterBuilder implements NodeStartupCoordinator.ProgressListener
     public void onMessage(String text) {
         context.listener().warning(text);
     }
+
+    @Override
+    public long maxWaitMs(long limitMs) {
+        return context.maxWaitMs(limitMs);
+    }
 }

@@ -42,7 +42,7 @@ final class LeaderBalancer {
             // A group whose leader's replica has just moved may still be electing a new one.
             view = context.cancellation()
                     .pollUntil(
-                            TRANSFER_TIMEOUT_MS,
+                            context.deadlineIn(TRANSFER_TIMEOUT_MS),
                             POLL_INTERVAL_MS,
                             context.connection()::fetchClusterStateWithFullTimeout,
                             now -> now.map().dataGroups().stream()
@@ -96,7 +96,7 @@ final class LeaderBalancer {
         }
         view = context.cancellation()
                 .pollUntil(
-                        TRANSFER_TIMEOUT_MS,
+                        context.deadlineIn(TRANSFER_TIMEOUT_MS),
                         POLL_INTERVAL_MS,
                         () -> connection.fetchClusterState(view.map()),
                         now -> now.leaderId(groupId) == transfer.toNodeId());

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.ReplListener;
@@ -16,6 +17,7 @@ import kvctl.cli.core.shell.SessionState;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Result;
 import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.view.Poll;
 import kvctl.ops.SignalDispatcher;
 import kvctl.ops.SignalDispatcher.Event;
 import kvctl.ops.SignalDispatcher.Registration;
@@ -58,6 +60,8 @@ import picocli.CommandLine;
  */
 public final class Repl {
     private static final long FIRST_POLL_TIMEOUT_MS = 2_000;
+    private static final long MAX_FIRST_POLL_MS = 60_000;
+    private static final long FIRST_POLL_CHECK_INTERVAL_MS = 50;
     private static final long REFRESH_TIMEOUT_MS = 500;
     private static final int MAX_HISTORY_LINES = 5_000;
     private static final int MAX_NOTICES_PER_WINDOW = 5;
@@ -254,10 +258,26 @@ public final class Repl {
         }
     }
 
+    /** Waits for the result that the banner shows. A poll that is still running is no evidence of an absent cluster. */
+    private void awaitFirstPoll() {
+        poller.awaitFirstResult(FIRST_POLL_TIMEOUT_MS);
+        if (poller.latest().isPending()) {
+            shell.output().printInfo("Waiting for the cluster to respond.");
+            AtomicBoolean isSkipped = new AtomicBoolean();
+            Terminal.SignalHandler previousHandler =
+                    terminal.handle(Terminal.Signal.INT, signal -> isSkipped.set(true));
+            Poll.until(
+                    MAX_FIRST_POLL_MS,
+                    FIRST_POLL_CHECK_INTERVAL_MS,
+                    () -> isSkipped.get() || !poller.latest().isPending());
+            terminal.handle(Terminal.Signal.INT, previousHandler);
+        }
+    }
+
     int runLoop() {
         replThread = Thread.currentThread();
         setSuggestionsEnabled(settings.isOn("suggest"));
-        poller.awaitFirstResult(FIRST_POLL_TIMEOUT_MS);
+        awaitFirstPoll();
         printBanner();
         CompletableFuture.runAsync(this::root);
         // The SIGINT handler stays installed for the whole session, because a Ctrl-C between the prompt and a command
@@ -381,23 +401,25 @@ public final class Repl {
         if (shell.session().baseSettings().isQuiet()) {
             return;
         }
-        ReplClusterPoller.PollResult result = poller.latest();
         Console console = shell.console();
-        boolean isReachable = result.view() != null && result.view().upNodeCount() > 0;
-        String cluster = result.name() == null
-                ? "no cluster is running; 'cluster up --detach' starts one"
-                : !isReachable
-                        ? "cluster " + result.name() + ", no node responds"
-                                + (poller.isLocalClusterStopped()
-                                        ? "; 'cluster up " + result.name() + "' starts it"
-                                        : "")
-                        : "cluster " + result.name() + ", " + result.view().upNodeCount() + " of "
-                                + result.view().nodes().size() + " nodes up, "
-                                + Words.formatCount(
-                                        result.view().map().dataGroups().size(), "group");
+        String cluster = describeCluster(poller.latest());
         console.println(console.colorize(Color.BOLD, "kvctl " + BuildInfo.CURRENT.version()) + "  " + cluster);
         console.println(console.colorize(
                 Color.DIM, "Type ? for help, 'help prompt' to explain the prompt, TAB completes, \\q quits."));
+    }
+
+    private String describeCluster(ReplClusterPoller.PollResult result) {
+        if (result.isPending()) {
+            return "still connecting";
+        } else if (result.name() == null) {
+            return "no cluster is running; 'cluster up --detach' starts one";
+        } else if (result.view() == null || result.view().upNodeCount() == 0) {
+            return "cluster " + result.name() + ", no node responds"
+                    + (poller.isLocalClusterStopped() ? "; 'cluster up " + result.name() + "' starts it" : "");
+        }
+        return "cluster " + result.name() + ", " + result.view().upNodeCount() + " of "
+                + result.view().nodes().size() + " nodes up, "
+                + Words.formatCount(result.view().map().dataGroups().size(), "group");
     }
 
     private String renderPrompt() {

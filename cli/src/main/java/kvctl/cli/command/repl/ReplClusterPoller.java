@@ -7,13 +7,16 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
+import kvctl.cluster.local.StarvationDetector;
 import kvctl.cluster.view.ClusterState;
+import kvctl.cluster.view.Deadline;
+import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.Time;
 import kvctl.node.health.GroupDiagnosis;
 import kvctl.ops.GlobalSettings;
 import kvctl.ops.Target;
@@ -38,9 +41,7 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
     /** The time that a node gets before it is reported, because its status may be queued behind several slow disk syncs. */
     private static final long SLOW_NODE_TIMEOUT_MS = 3_000;
 
-    /** Fetching a view takes up to four requests in sequence. */
-    private static final long MAX_FETCH_MS = 4 * SLOW_NODE_TIMEOUT_MS;
-
+    private static final long REFRESH_CHECK_INTERVAL_MS = 5;
     private static final long KEY_CACHE_TTL_MS = 1_000;
     private static final long KEY_LOOKUP_TIMEOUT_MS = 500;
 
@@ -68,6 +69,11 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
             @Nullable ClusterState view,
             @Nullable Diagnosis diagnosis,
             long atNs) {
+        /** Returns whether the cluster's first poll is still running, so that this result says nothing about it. */
+        boolean isPending() {
+            return atNs == 0;
+        }
+
         long ageMs() {
             return (System.nanoTime() - atNs) / 1_000_000;
         }
@@ -148,12 +154,20 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
         }
     }
 
-    /** Requests a new poll and waits up to {@code timeoutMs} until its result and notices have been delivered. */
+    /**
+     * Requests a new poll and waits until its result and notices have been delivered, for up to {@code timeoutMs}, or
+     * longer while the nodes are starved of CPU time.
+     */
     void refresh(long timeoutMs) {
+        Target target = loop.target();
+        BooleanSupplier isStarved = target == null || target.dir() == null
+                ? () -> false
+                : new StarvationDetector(target.dir())::isClusterStarved;
+        Deadline deadline = new Deadline(Time.REAL, timeoutMs, Time.FOREVER_MS, isStarved, () -> {});
         CompletableFuture<Void> done = new CompletableFuture<>();
         pendingRefresh.set(done);
         loop.pollNow();
-        done.completeOnTimeout(null, timeoutMs, TimeUnit.MILLISECONDS).join();
+        Poll.until(Time.FOREVER_MS, REFRESH_CHECK_INTERVAL_MS, () -> done.isDone() || deadline.hasPassed());
     }
 
     /**
@@ -163,7 +177,7 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
     synchronized void awaitFirstResult(long timeoutMs) {
         long deadlineNs = System.nanoTime() + timeoutMs * 1_000_000;
         try {
-            while ((latest.atNs() == 0 || latest.name() != null && latest.view() == null)
+            while ((latest.isPending() || latest.name() != null && latest.view() == null)
                     && System.nanoTime() < deadlineNs) {
                 wait(Math.max(1, (deadlineNs - System.nanoTime()) / 1_000_000));
             }
@@ -216,8 +230,8 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
 
     private static <T> @Nullable T awaitOrNull(CompletableFuture<T> future) {
         try {
-            return future.get(MAX_FETCH_MS, TimeUnit.MILLISECONDS);
-        } catch (ExecutionException | CompletionException | TimeoutException e) {
+            return future.get();
+        } catch (ExecutionException | CompletionException e) {
             return null;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -32,7 +32,10 @@ record TemporaryShellFactory(Shell parent, Path home, ClusterDir cluster) {
         Map<String, String> env = new HashMap<>(parent.env());
         env.keySet().removeAll(List.of("KVCTL_TLS", "KVCTL_TOKEN", "KVCTL_TOKENS"));
         env.putAll(overrides);
-        GlobalSettings settings = GlobalSettings.fromEnvironment(overrides).withTimeout(parent.requestTimeoutMs());
+        GlobalSettings settings = GlobalSettings.fromEnvironment(overrides);
+        if (parent.settings().timeoutMs() != null) {
+            settings = settings.withTimeout(parent.requestTimeoutMs());
+        }
         return new Shell(Console.withCapturedOutput(out, err, env), settings);
     }
 }

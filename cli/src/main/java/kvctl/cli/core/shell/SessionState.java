@@ -2,6 +2,7 @@ package kvctl.cli.core.shell;
 
 import kvctl.client.Result;
 import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.view.Time;
 import kvctl.ops.GlobalSettings;
 import kvctl.ops.output.Console;
 import kvctl.ops.syntax.CommandInfo;
@@ -21,6 +22,7 @@ public final class SessionState {
     private @Nullable ResultWithLatency lastResult;
     private @Nullable ReplListener replListener;
     private @Nullable Long waitDeadlineMs;
+    private long waitOptionMs = Time.FOREVER_MS;
     private @Nullable DryRun dryRun;
     private boolean isJsonForced;
 
@@ -69,6 +71,15 @@ public final class SessionState {
 
     public void setWaitDeadlineMs(@Nullable Long deadlineMs) {
         waitDeadlineMs = deadlineMs;
+    }
+
+    /** Returns the value of the running command's {@code --wait TIME}, or {@link Time#FOREVER_MS} if it has none. */
+    public long waitOptionMs() {
+        return waitOptionMs;
+    }
+
+    public void setWaitOptionMs(long ms) {
+        waitOptionMs = ms;
     }
 
     /** Returns whether standard input supplies the commands, in which case no command may read data from it. */

@@ -1,10 +1,15 @@
 package kvctl.cli.core.shell;
 
+import java.util.List;
 import java.util.Map;
 import kvctl.client.KvClient;
+import kvctl.client.StarvationMonitor;
 import kvctl.cluster.Cluster;
+import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.local.StarvationDetector;
 import kvctl.cluster.process.NodeProcesses;
+import kvctl.cluster.view.Deadline;
 import kvctl.cluster.view.Time;
 import kvctl.ops.Cancellation;
 import kvctl.ops.GlobalSettings;
@@ -30,6 +35,8 @@ import org.jspecify.annotations.Nullable;
  * {@link Cancellation} states.
  */
 public final class Shell implements OperationContext, AutoCloseable {
+    private static final long STARVATION_NOTE_INTERVAL_MS = 10_000;
+
     private final Console console;
     private final @Nullable Cluster injectedCluster;
     private final ErrorReporter errors = new ErrorReporter(this);
@@ -37,6 +44,9 @@ public final class Shell implements OperationContext, AutoCloseable {
     private final SessionState session;
     private final ShellOutput output;
     private final Cancellation cancellation;
+
+    /** The time before which no further starvation is reported. It is guarded by this shell's monitor. */
+    private long nextStarvationNoteMs = Long.MIN_VALUE;
 
     /**
      * Creates a shell that uses real network clients and the system clock.
@@ -89,8 +99,12 @@ public final class Shell implements OperationContext, AutoCloseable {
      * @param nodeId the node whose network faults also apply to the client, or 0 for none
      */
     public KvClient createClient(Target target, long timeoutMs, int nodeId) {
+        return createClient(target, timeoutMs, nodeId, null);
+    }
+
+    KvClient createClient(Target target, long timeoutMs, int nodeId, @Nullable StarvationMonitor monitor) {
         return injectedCluster == null
-                ? target.connect(timeoutMs, nodeId)
+                ? target.connect(timeoutMs, nodeId, monitor)
                 : injectedCluster.client(
                         nodeId == 0 ? null : injectedCluster.map().nodeName(nodeId), timeoutMs);
     }
@@ -186,6 +200,45 @@ public final class Shell implements OperationContext, AutoCloseable {
     @Override
     public @Nullable Long waitDeadlineMs() {
         return session.waitDeadlineMs();
+    }
+
+    @Override
+    public long maxWaitMs(long limitMs) {
+        boolean isUsersTimeout = settings().timeoutMs() != null && limitMs == requestTimeoutMs();
+        long maxMs = isUsersTimeout ? limitMs : session.waitOptionMs();
+        Long deadlineMs = waitDeadlineMs();
+        return deadlineMs == null ? maxMs : Math.min(maxMs, deadlineMs - clock().nowNs() / 1_000_000);
+    }
+
+    @Override
+    public Deadline deadlineIn(long limitMs) {
+        ClusterDir dir = injectedCluster == null ? findLocalCluster() : null;
+        return dir == null
+                ? Deadline.fixed(clock(), limitMs)
+                : new Deadline(
+                        clock(),
+                        limitMs,
+                        maxWaitMs(limitMs),
+                        new StarvationDetector(dir)::isClusterStarved,
+                        () -> reportStarvation(List.of()));
+    }
+
+    private @Nullable ClusterDir findLocalCluster() {
+        try {
+            return selection.target().dir();
+        } catch (UserException e) {
+            return null; // The cluster does not exist, which the wait's first poll reports.
+        }
+    }
+
+    @Override
+    public synchronized void reportStarvation(List<String> nodes) {
+        long nowMs = clock().nowNs() / 1_000_000;
+        if (nowMs >= nextStarvationNoteMs && !settings().outputFormat().isJson()) {
+            nextStarvationNoteMs = nowMs + STARVATION_NOTE_INTERVAL_MS;
+            String subject = nodes.isEmpty() ? "the nodes" : DiagnosisText.list(nodes, "and");
+            output.printInfo("Waiting for " + subject + ", because the machine is overloaded.");
+        }
     }
 
     @Override

@@ -22,6 +22,7 @@ public final class ShellConnection extends ClusterConnection {
     private final Target target;
     private final int colocatedNodeId;
     private final long restoredMs;
+    private final @Nullable ShellStarvationMonitor starvationMonitor;
     private long endpointsModifiedMs;
     private @Nullable FailureExplainer explainer;
     private boolean stale;
@@ -42,7 +43,9 @@ public final class ShellConnection extends ClusterConnection {
     }
 
     ShellConnection(Shell shell, GlobalSettings requested, Target target, long timeoutMs, int colocatedNodeId) {
-        super(shell, shell.createClient(target, timeoutMs, colocatedNodeId));
+        ShellStarvationMonitor monitor = target.dir() == null ? null : new ShellStarvationMonitor(shell, target.dir());
+        super(shell, shell.createClient(target, timeoutMs, colocatedNodeId, monitor));
+        this.starvationMonitor = monitor;
         this.shell = shell;
         this.requested = requested;
         this.target = target;
@@ -105,7 +108,11 @@ public final class ShellConnection extends ClusterConnection {
     @Override
     public KvClient client() {
         shell.session().stopIfDryRun();
-        return super.client();
+        KvClient client = super.client();
+        if (starvationMonitor != null) {
+            starvationMonitor.beforeRequests(client);
+        }
+        return client;
     }
 
     @Override
