@@ -22,6 +22,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import redis.clients.jedis.Jedis;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.ObjectMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -36,6 +37,9 @@ import tools.jackson.databind.node.ObjectNode;
  */
 final class OldReleaseDataIT {
     private static final String APPEND_REQUEST_ID = "19a2b3c4d5e-7c1e9a0b12345678-1";
+
+    /** Ends the keys that have an absolute expiry time, whose remaining TTL depends on the date. */
+    private static final String ABSOLUTE_SUFFIX = ":absolute";
 
     private static final Path DA4996AD_DIR =
             Path.of("src/test/resources/release-da4996ad").toAbsolutePath();
@@ -290,6 +294,29 @@ final class OldReleaseDataIT {
         assertKeysMatchListing(listing, "version");
     }
 
+    @Test
+    void absoluteExpiryTimesAndRestoredSessionsSurviveInTheDataAndTheBackup() throws Exception {
+        Path home = unzipHome("/release-756e77117/home.zip");
+        startClusterOnFreePorts(home);
+        assertConfigurationMatches(home.resolve("configuration.json"));
+        assertAbsoluteTimesAndSessionsAreKept(home.resolve("keys.ndjson"));
+
+        kvctl.run("cluster", "down", "--purge", "--yes").assertSuccess();
+        startCluster("-f", temp.resolve("topology.yaml").toString(), "--name", "demo");
+        kvctl.run("restore", home.resolve("keys.backup").toString()).assertSuccess();
+        assertAbsoluteTimesAndSessionsAreKept(home.resolve("keys.ndjson"), "version");
+    }
+
+    private void assertAbsoluteTimesAndSessionsAreKept(Path listing, String... ignoredFields) throws Exception {
+        replayIdempotentWrites("flushed", "19a2b3c4d5e-7c1e9a0b12345678");
+        replayIdempotentWrites("logged", "19a2b3c4d5f-7c1e9a0b12345678");
+        assertKeysMatchListing(listing, ignoredFields);
+        try (Jedis redis = new Jedis("127.0.0.1", kvctl.basePort(), 60_000)) {
+            assertThat(List.of("flushed", "{flushed}", "logged", "{logged}"))
+                    .allMatch(prefix -> redis.expireTime(prefix + ABSOLUTE_SUFFIX) == 4_000_000_000L);
+        }
+    }
+
     /** Starts a cluster that was created with the base port 41001, and changes only its ports. */
     private void startClusterOnFreePorts(Path home) throws Exception {
         String topology = Pattern.compile("port: 4100(\\d)")
@@ -389,7 +416,8 @@ final class OldReleaseDataIT {
         List<JsonNode> normalized = new ArrayList<>();
         for (String line : rows) {
             ObjectNode row = (ObjectNode) JSON.readTree(line);
-            long ttlHours = Math.round(row.path("ttl_ms").asDouble() / 3_600_000);
+            boolean isAbsolute = row.path("key").asString("").endsWith(ABSOLUTE_SUFFIX);
+            long ttlHours = isAbsolute ? -1 : Math.round(row.path("ttl_ms").asDouble() / 3_600_000);
             row.retain("key", "key_base64", "value", "value_base64", "version").remove(List.of(ignoredFields));
             normalized.add(row.put("ttl_hours", ttlHours));
         }
