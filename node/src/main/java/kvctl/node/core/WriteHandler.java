@@ -8,6 +8,7 @@ import kvctl.node.flow.JobProgressMonitor;
 import kvctl.node.flow.JobProgressMonitor.Writers;
 import kvctl.node.flow.PendingRequest;
 import kvctl.node.kv.KvStateMachine;
+import kvctl.node.kv.command.LogCommand;
 import kvctl.node.kv.command.RestoreCommand;
 import kvctl.node.kv.command.RestoreSessionsCommand;
 import kvctl.node.kv.command.ShardFormatUpgradeCommand;
@@ -279,10 +280,22 @@ final class WriteHandler implements RequestCallback.Handler {
      * depends on a key's value would otherwise see the key after its expiry time (HAZARDS T8).
      */
     private @Nullable Refused checkExpiryIsKnown(int groupId, int shardId, List<byte[]> keys) {
-        Refused rejection = checkEstablishedLeader(groupId);
-        return rejection == null && pendingExpiries.isAnyDue(keys, () -> issueWallClock(groupId, shardId, true))
-                ? new Refused(Code.BUSY, "An earlier write to the key has not been committed yet.", 0)
-                : rejection;
+        if (raft.isLeaderWithNoopApplied(groupId)) {
+            return pendingExpiries.isAnyDue(keys, () -> issueWallClock(groupId, shardId, true))
+                    ? new Refused(Code.BUSY, "An earlier write to the key has not been committed yet.", 0)
+                    : null;
+        }
+        boolean mayHaveExpired = leaders.isLeader(groupId)
+                && (issueWallClock(groupId, shardId, false) != 0
+                        || unappliedEntries(groupId).stream()
+                                .filter(entry -> entry.kind() == Entry.EntryKind.COMMAND)
+                                .anyMatch(entry -> LogCommand.maySetAbsoluteExpiry(entry.command())));
+        return mayHaveExpired ? checkEstablishedLeader(groupId) : null;
+    }
+
+    private List<Entry> unappliedEntries(int groupId) {
+        int count = (int) (raft.replicaStatus(groupId).lastLogIndex() - groups.stateMachine(groupId).lastApplied());
+        return count == 0 ? List.of() : raft.logTail(groupId, count);
     }
 
     private Refused shardNotServedRejection(int groupId, int shardId) {
@@ -377,13 +390,13 @@ final class WriteHandler implements RequestCallback.Handler {
 
     /**
      * Returns a rejection unless the transaction's {@link Txn.Test#ABSENT_SINCE} conditions hold at the end of the log.
-     * This node must be an established leader.
+     * A node that is not an established leader passes this check, because {@link #proposeWithTimestamp} rejects it.
      */
     private @Nullable Refused checkAbsentSince(int groupId, int shardId, Request.Transact transact) {
-        KvStateMachine machine = groups.stateMachine(groupId);
-        int unappliedCount = (int) (raft.replicaStatus(groupId).lastLogIndex() - machine.lastApplied());
-        List<Entry> backlog = unappliedCount == 0 ? List.of() : raft.logTail(groupId, unappliedCount);
-        return machine.mayProposeAbsentSince(shardId, transact, backlog)
+        if (!raft.isLeaderWithNoopApplied(groupId)) {
+            return null;
+        }
+        return groups.stateMachine(groupId).mayProposeAbsentSince(shardId, transact, unappliedEntries(groupId))
                 ? null
                 : RefusalFact.KEY_MAY_HAVE_EXISTED.refuse(
                         "A watched key may have been created, so nothing was written.");

@@ -76,11 +76,24 @@ final class AbsoluteExpiryScenarioTest {
     @ParameterizedTest
     @MethodSource("writes")
     void T8_newLeaderDoesNotWriteToAKeyThatExpiredBeforeItsElection(@Nullable Op op) {
+        assertNewLeaderSeesExpiry(op, 1_500);
+    }
+
+    @ParameterizedTest
+    @MethodSource("writes")
+    void T8_newLeaderDoesNotWriteToAnExpiredKeyThatIsOnlyInItsLog(@Nullable Op op) {
+        assertNewLeaderSeesExpiry(op, ONE_WAY_MS * 3 / 2);
+    }
+
+    /** Crashes the leader at the given time after it has received the keys, and lets them expire before the election. */
+    private void assertNewLeaderSeesExpiry(@Nullable Op op, long crashAfterMs) {
         startCluster();
         long expiryMs = nowMs() + 3_000;
         List<byte[]> keys =
                 IntStream.range(0, 8).mapToObj(AbsoluteExpiryScenarioTest::key).toList();
-        keys.stream().map(key -> putUntil(key, expiryMs)).toList().forEach(put -> cluster.await(put, TIMEOUT_MS));
+        List<CompletableFuture<Result>> puts =
+                keys.stream().map(key -> putUntil(key, expiryMs)).toList();
+        cluster.runFor(crashAfterMs);
         int leaderId = cluster.leaderId(1);
         SimServer follower = cluster.server(leaderId % 3 + 1);
         follower.pause();
@@ -92,6 +105,7 @@ final class AbsoluteExpiryScenarioTest {
         follower.resume();
 
         assertThat(writes).allMatch(write -> cluster.await(write, TIMEOUT_MS));
+        assertThat(puts).allMatch(put -> cluster.await(put, TIMEOUT_MS).done());
     }
 
     @ParameterizedTest

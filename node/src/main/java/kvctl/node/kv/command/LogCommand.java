@@ -47,6 +47,12 @@ public sealed interface LogCommand permits MigrationCommand, LogCommand.DataComm
         };
     }
 
+    /** Returns whether an encoded command may give a key an absolute expiry time, without decoding it. */
+    static boolean maySetAbsoluteExpiry(byte[] bytes) {
+        int opcode = bytes[bytes[0] == ShardFormatUpgradeCommand.OPCODE ? 1 : 0];
+        return opcode == TxnCommand.OPCODE_WITH_WALL_CLOCK || opcode == RestoreCommand.OPCODE_WITH_WALL_CLOCK;
+    }
+
     private static LogCommand decode(byte[] bytes, boolean isAbridged) {
         try {
             BytesReader in = new BytesReader(bytes);
