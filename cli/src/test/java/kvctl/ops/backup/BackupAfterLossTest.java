@@ -241,8 +241,8 @@ final class BackupAfterLossTest {
     @Test
     void backupFailsIfAnotherClusterReplacesItsOwn() {
         long[] lifetimeId = {1};
-        SimulatedShell remote = kvctl.openRemoteSession(
-                transport -> HandshakeRewriter.wrap(transport, () -> lifetimeId[0]));
+        SimulatedShell remote =
+                kvctl.openRemoteSession(transport -> HandshakeRewriter.wrap(transport, () -> lifetimeId[0]));
         // The backup waits for the shards of g2 until all nodes return with another identity.
         kill("n5 n6");
         kvctl.cluster().later(2_000, () -> {

@@ -294,7 +294,8 @@ final class WriteHandler implements RequestCallback.Handler {
     }
 
     private List<Entry> unappliedEntries(int groupId) {
-        int count = (int) (raft.replicaStatus(groupId).lastLogIndex() - groups.stateMachine(groupId).lastApplied());
+        int count = (int) (raft.replicaStatus(groupId).lastLogIndex()
+                - groups.stateMachine(groupId).lastApplied());
         return count == 0 ? List.of() : raft.logTail(groupId, count);
     }
 
