@@ -22,7 +22,7 @@ final class MergedLogTest {
         long index = 0;
         long previousTerm = 0;
         for (String item : terms.split(" ", -1)) {
-            long term = item.charAt(0) - '0';
+            long term = Long.parseLong(item.substring(0, 1));
             index++;
             if (item.length() == 1) {
                 log.add(new LinkedEntry(previousTerm, Entry.noop(index, term)), true);

@@ -14,7 +14,7 @@ import kvctl.protocol.Txn;
  * before the state machine knows it (HAZARDS T8). Only the node's event loop thread uses this class.
  */
 final class PendingExpiries {
-    private final Map<byte[], List<Long>> timesByKey = new TreeMap<>(Arrays::compare);
+    private final Map<byte[], List<Long>> timesByKey = new TreeMap<>(Arrays::compareUnsigned);
 
     /** Records a proposal. A time that has passed already is left out, because the entry itself expires that key. */
     void add(Txn txn, long wallClockMs) {
