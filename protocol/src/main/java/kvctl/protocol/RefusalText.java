@@ -1,6 +1,6 @@
 package kvctl.protocol;
 
-/** The phrases of refusals that several classes use. Those that are matched are part of the wire format. */
+/** The phrases of refusals that several classes use. A phrase that is matched is part of the wire format. */
 public final class RefusalText {
     /** Precedes a peer's own words in {@link HostHealth.Link#refusal}. */
     public static final String BY_PEER = "refused: ";

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests that a process that waits for a CPU is told from one that is paused or gone. */
+/** Tests that a process that waits for a CPU is distinguished from one that is paused or gone. */
 @EnabledIf("kvctl.cluster.StarvedProcess#isDetectable")
 @Tag("ci")
 final class StarvedNodeTest {

@@ -89,7 +89,7 @@ final class DamagedDisks {
                 actions.add(each.apply(nodeDir, values));
             }
         }
-        // A copied value counts only if the state machine reaches its entry. That of a retry has no effect.
+        // A copied value counts only if the state machine reaches its entry. The entry of a retry has no effect.
         journal.removeIf(value -> !entries.contains(value) && (plan.hasGap(node) || isRepeated(value.write())));
         boolean hasAllData = !plan.isDamaged(node, FileDamage.TABLES)
                 && !plan.isDamaged(node, FileDamage.JOURNAL)

@@ -114,8 +114,8 @@ final class RaftOutbox implements Outbox {
     }
 
     /**
-     * Writers are not slowed for a follower whose own disk or link is the obstacle. One that would fall behind again
-     * does not get a larger share of the event loop either.
+     * Writers are not slowed for a follower whose own disk or link is the obstacle. A follower that would fall behind
+     * again does not get a larger share of the event loop either.
      */
     @Override
     public void onCopyProgress(int groupId, int to, long confirmedBytes, long appendedBytes, boolean isSteady) {

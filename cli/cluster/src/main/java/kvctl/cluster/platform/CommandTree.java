@@ -9,7 +9,7 @@ import java.util.function.LongPredicate;
  * group signals.
  */
 public interface CommandTree extends AutoCloseable {
-    /** What a command is to kvctl, which determines the processes that belong to its tree. */
+    /** The role of a command, which determines the processes that belong to its tree. */
     enum Kind {
         /** A program that must not outlive kvctl. It and all its descendants are killed however this JVM exits. */
         SUPERVISED,

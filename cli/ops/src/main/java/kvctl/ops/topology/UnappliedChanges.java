@@ -71,7 +71,7 @@ public record UnappliedChanges(String message, Text hint) {
             desired = StoredTopology.readUserFile(dir, TopologyFile.read(source.file()));
             missing = listMissingProtection(StoredTopology.read(dir).service(), desired.service());
         } catch (TopologyException e) {
-            return; // What an invalid file asks for is unknown, so it gets a warning after the start.
+            return; // The settings of an invalid file are unknown, so it gets a warning after the start.
         }
         if (missing.isEmpty() || !describes(desired, source, dir)) {
             return;

@@ -127,7 +127,7 @@ public final class ExternalEditor {
         return names.length == 1 ? " Your text is in " + dir.resolve(names[0]) : " The editor's files are in " + dir;
     }
 
-    /** Deletes the file and all copies that the editor has made beside it. */
+    /** Deletes the file and all copies that the editor has made in its directory. */
     public void delete() {
         try {
             ClusterDir.deleteTree(dir);

@@ -11,7 +11,7 @@ import kvctl.ops.diagnosis.Diagnosis;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
-/** Extends the requests of one {@link ShellConnection} within the limits that the user has set, and says so. */
+/** Extends the requests of one {@link ShellConnection} within the limits that the user has set, and reports that. */
 final class ShellStarvationMonitor implements StarvationMonitor {
     private final Shell shell;
     private final ClusterDir dir;
