@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  *     {@code delete city} or {@code no-op}. It may end with remarks in parentheses, such as the request id of
  *     an append or the refusal of a write.
  * @param keys the keys and channels that the summary names, in the same truncated form, or null if they are unknown
- *     because the node runs an external program or does not have {@link Feature#ENTRY_KEYS}
+ *     because the node runs an external program
  */
 public record EntryText(
         int groupId,

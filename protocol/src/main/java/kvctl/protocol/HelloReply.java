@@ -57,7 +57,7 @@ public sealed interface HelloReply extends Frame {
          * The handshake is rejected because the connecting side's credentials do not grant the access that it needs.
          */
         FORBIDDEN,
-        /** Like FORBIDDEN, for another user of the node's machine. It needs {@link Feature#TYPED_REFUSALS}. */
+        /** Like FORBIDDEN, for another user of the node's machine. */
         OTHER_USER
     }
 }
