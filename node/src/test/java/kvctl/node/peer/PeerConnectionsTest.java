@@ -251,12 +251,12 @@ class PeerConnectionsTest {
     void disconnectedPeerKeepsItsLastKnownProtocolVersion() throws Exception {
         assertThat(peers.protocolVersionOf(2)).as("never seen").isZero();
         try (Socket socket =
-                acceptAndAnswerHello(new HelloReply.Accepted(Hello.VERSION - 1, "test", 2, "n2", 5, null))) {
+                acceptAndAnswerHello(new HelloReply.Accepted(Hello.OLDEST_VERSION, "test", 2, "n2", 5, null))) {
             await().until(() -> peers.isConnected(2));
             assertThat(socket.isConnected()).isTrue();
         }
         await().until(() -> !peers.isConnected(2));
-        assertThat(peers.protocolVersionOf(2)).isEqualTo(Hello.VERSION - 1);
+        assertThat(peers.protocolVersionOf(2)).isEqualTo(Hello.OLDEST_VERSION);
         awaitConnection().close();
         assertThat(peers.protocolVersionOf(2)).as("restarted").isEqualTo(Hello.VERSION);
     }
