@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
  */
 class HazardsTest {
     private static final Path HAZARDS_FILE = TestSources.PROJECT_ROOT.resolve("raft/HAZARDS.md");
-    private static final int EXPECTED_HAZARDS = 147;
+    private static final int EXPECTED_HAZARDS = 148;
     /**
      * The minimum number of rules in {@code HAZARDS.md} that have a test. This number must never be lowered, so that an
      * existing test cannot be replaced by a reason for having none.
