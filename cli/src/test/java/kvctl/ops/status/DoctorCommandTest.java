@@ -300,7 +300,7 @@ final class DoctorCommandTest {
         dataVersion = Hello.OLDEST_VERSION + 1;
         assertThat(runChecks())
                 .extracting(finding -> finding.text().toString())
-                .contains("The data needs a later release than 11.");
+                .contains("The data needs a later release than 12.");
     }
 
     @Test
