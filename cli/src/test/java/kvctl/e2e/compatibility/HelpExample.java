@@ -19,7 +19,8 @@ record HelpExample(String line) {
     /** An example belongs to the first kind whose pattern it contains. */
     enum Kind {
         /** Not run, because it uses hosts, ports, clusters or files that do not belong to the test. */
-        EXTERNAL("kvctl (-c|setup|cluster (up|use|down|clean|run)|node run|ui)\\b|--(hosts?|port|program)\\b|~/|\\| less"),
+        EXTERNAL(
+                "kvctl (-c|setup|cluster (up|use|down|clean|run)|node run|ui)\\b|--(hosts?|port|program)\\b|~/|\\| less"),
         /** Not run, because it needs a user or runs until it is interrupted. */
         INTERACTIVE("kvctl (repl|top|watch|lesson|record|edit)\\b|--follow"),
         /** Not run, because it generates load for up to several minutes. The {@code ReleasedJson*} tests pin its output. */
